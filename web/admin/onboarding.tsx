@@ -1,5 +1,4 @@
 import { useState } from 'preact/hooks'
-import { lazy } from '../ui/lazy.tsx'
 import { useSite } from './site/use-site.ts'
 import { useWords } from './words.ts'
 
@@ -12,18 +11,15 @@ const STEPS = [
   ['account', null],
   ['site', 'appearance'],
   ['install', 'install'],
-  ['mailbox', 'channels'],
+  ['mailbox', 'mail'],
   ['people', 'people'],
 ] as const
-
-const AccountSheet = lazy(() => import('./channels/account-sheet.tsx').then(file => file.AccountSheet))
 
 /** The setup steps of a new site, with a link to the next one. */
 export function Onboarding({ section }: { section: string }) {
   const t = useWords()
   const site = useSite()
   const [isOn, setOn] = useState(() => sessionStorage.getItem(STORAGE_KEY) !== null)
-  const [isConnecting, setConnecting] = useState(false)
   const current = STEPS.findIndex(([, sectionId]) => sectionId === section)
   const step = STEPS[current]
   if (!isOn || !step?.[1]) return null
@@ -40,45 +36,37 @@ export function Onboarding({ section }: { section: string }) {
     location.hash = sectionId
   }
   return (
-    <>
-      <section class="onboarding" aria-label={t('setup.title')}>
-        <ol>
-          {STEPS.map(([name, sectionId], index) => (
-            <li
-              key={name}
-              class={index === current ? 'active' : index < current ? 'done' : ''}
-              aria-current={index === current ? 'step' : undefined}
-            >
-              {sectionId ? <a href={`#${sectionId}`}>{t(`setup.${name}`)}</a> : t(`setup.${name}`)}
-            </li>
-          ))}
-        </ol>
-        <p>{t(`setup.${step[0]}_hint`)}</p>
-        <p class="save-row">
-          {step[0] === 'mailbox' && (
-            <button type="button" class="btn primary" onClick={() => setConnecting(true)}>
-              {t('setup.connect_mailbox')}
-            </button>
-          )}
-          {next?.[1] ? (
-            <a
-              class={step[0] === 'mailbox' ? 'btn' : 'btn primary'}
-              href={`#${next[1]}`}
-              onClick={event => void saveAndOpen(event, next[1])}
-            >
-              {t('setup.next', { step: t(`setup.${next[0]}`) })}
-            </a>
-          ) : (
-            <a class="btn primary" href="../console/" onClick={finish}>
-              {t('setup.open_console')}
-            </a>
-          )}
-          <button type="button" class="btn" onClick={finish}>
-            {t('setup.skip')}
-          </button>
-        </p>
-      </section>
-      {isConnecting && <AccountSheet account={null} platform="email" onClose={() => setConnecting(false)} />}
-    </>
+    <section class="onboarding" aria-label={t('setup.title')}>
+      <ol>
+        {STEPS.map(([name, sectionId], index) => (
+          <li
+            key={name}
+            class={index === current ? 'active' : index < current ? 'done' : ''}
+            aria-current={index === current ? 'step' : undefined}
+          >
+            {sectionId ? <a href={`#${sectionId}`}>{t(`setup.${name}`)}</a> : t(`setup.${name}`)}
+          </li>
+        ))}
+      </ol>
+      <p>{t(`setup.${step[0]}_hint`)}</p>
+      <p class="save-row">
+        {next?.[1] ? (
+          <a
+            class={step[0] === 'mailbox' ? 'btn' : 'btn primary'}
+            href={`#${next[1]}`}
+            onClick={event => void saveAndOpen(event, next[1])}
+          >
+            {t('setup.next', { step: t(`setup.${next[0]}`) })}
+          </a>
+        ) : (
+          <a class="btn primary" href="../console/" onClick={finish}>
+            {t('setup.open_console')}
+          </a>
+        )}
+        <button type="button" class="btn" onClick={finish}>
+          {t('setup.skip')}
+        </button>
+      </p>
+    </section>
   )
 }

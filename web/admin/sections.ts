@@ -49,13 +49,13 @@ export const groups: readonly Group[] = [
     name: 'group.channels',
     icon: bubble,
     sections: [
+      section('mail', 'nav.mail', () => import('./email/email.tsx').then(file => file.Email)),
       section('channels', 'nav.channels', () => import('./channels/channels.tsx').then(file => file.Channels)),
       section('appearance', 'nav.appearance', () =>
         import('./appearance/appearance.tsx').then(file => file.Appearance),
       ),
       section('install', 'tab.install', () => import('./appearance/install.tsx').then(file => file.Install)),
       section('link', 'tab.link', () => import('./appearance/chat-link.tsx').then(file => file.ChatLink)),
-      section('mail', 'nav.mail', () => import('./integrations/mail.tsx').then(file => file.Mail)),
     ],
   },
   {

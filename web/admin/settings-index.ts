@@ -51,7 +51,16 @@ export const settingsBySection: Readonly<Record<string, readonly Setting[]>> = {
   plugins: ['plugins.new', ['plugins.filter', 'tab.plugins']],
   experiments: [['experiments.new', 'tab.experiments']],
   identity: ['identity.required', 'identity.keep_signed_in'],
-  mail: ['mail.enabled', 'mail.base_url', 'mail.sender', 'mail.missed', 'mail.forms_to', 'mail.test', 'mail.queue'],
+  mail: [
+    'setup.connect_mailbox',
+    'mail.mailbox',
+    'mail.missed',
+    'mail.queue',
+    'mail.base_url',
+    'mail.sender',
+    'mail.forms_to',
+    'mail.test_to',
+  ],
   retention: [
     'retention.erase_after',
     'retention.expire_empty_sessions',

@@ -17,6 +17,9 @@ const BUILT_IN = new Map<string, ConsoleKey>([
 
 /** The site's own title for an attribute, or else the built-in one, or else its name. */
 export function attributeTitle(name: string, attributes: readonly AttributeView[], t: ConsoleTranslator): string {
-  const key = BUILT_IN.get(name)
-  return sanitizeName(attributes.find(each => each.name === name)?.title || (key ? t(key) : name))
+  // A further address or number, such as `email_2`, is titled "Email 2".
+  const [, base = name, number] = /^(email|phone)_(\d+)$/.exec(name) ?? []
+  const key = BUILT_IN.get(base)
+  const builtIn = key && (number ? `${t(key)} ${number}` : t(key))
+  return sanitizeName(attributes.find(each => each.name === name)?.title || builtIn || name)
 }

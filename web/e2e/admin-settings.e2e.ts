@@ -87,8 +87,13 @@ test('the chat link opens the chat, and the QR code contains it', async () => {
 })
 
 test('a teammate joins through an emailed invitation', async () => {
-  await follow('Email notifications')
-  await admin.getByRole('switch', { name: 'Send email notifications' }).click()
+  await follow('Email')
+  await admin.getByText('Built-in account', { exact: true }).waitFor()
+  await admin.getByText('chat@shop.example').waitFor()
+  // The test's proxy serves Everdesk below a path.
+  await admin.getByText('Advanced').click()
+  await field('Everdesk URL').fill('')
+  await field('Everdesk URL').fill(site.base)
   await click('Save')
   await admin.getByText('Saved').waitFor()
   await follow('Teammates')

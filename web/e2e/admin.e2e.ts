@@ -142,7 +142,6 @@ test('business hours can be set', async () => {
   await dialog().getByLabel('Time zone').fill('Asia/Shanghai')
   await dialog().getByRole('button', { name: 'Save' }).click()
   await page.getByText('Mon to Fri').waitFor()
-  await page.getByText('Email replies are off').waitFor()
   await expect.poll(async () => (await get('rules')).hours).toMatchObject({ zone: 'Asia/Shanghai' })
 })
 
@@ -247,7 +246,8 @@ test('the search opens a page by keyword, and sign-in durations keep other setti
 
 test('all other pages load without errors', async () => {
   for (const name of [
-    'Email notifications',
+    'Email',
+    'Messaging apps',
     'Audit log',
     'Data retention',
     'Export or erase a customer',

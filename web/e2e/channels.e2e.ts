@@ -32,7 +32,7 @@ async function expectAccessible(page: Page, name: string) {
 
 test("each setup tile opens its platform's form", async () => {
   const admin = await site.logIn('/desk/admin/#channels')
-  const names = ['WeChat', 'WeCom', 'Feishu', 'Telegram', 'WhatsApp', 'Email', 'API']
+  const names = ['WeChat', 'WeCom', 'Feishu', 'Telegram', 'WhatsApp', 'API']
   const tiles = admin.getByRole('list', { name: 'Platform' }).getByRole('button')
   await expect.poll(() => tiles.locator('b').allTextContents()).toEqual(names)
   for (const [at, name] of names.entries()) {
@@ -140,7 +140,7 @@ test('an agent writes an email to a new customer', async () => {
   await agent.getByRole('button', { name: 'Edit email' }).click()
   await agent.getByRole('textbox', { name: 'Email', exact: true }).fill('ada2@example.org')
   await agent.keyboard.press('Enter')
-  await agent.getByText('Replies to this ticket go to ada@example.org').waitFor()
+  await agent.getByText('On this ticket, the customer has the address ada@example.org').waitFor()
   await agent.getByRole('link', { name: 'View customer' }).click()
   await agent.getByRole('main', { name: 'Customers' }).getByRole('button', { name: 'Email', exact: true }).click()
   expect(await agent.getByLabel('To', { exact: true }).inputValue()).toBe('ada2@example.org')

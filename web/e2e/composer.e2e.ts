@@ -296,10 +296,17 @@ test.each([
 })
 
 // This test revokes the token that the others use, so it comes last.
-test('the composer warns that a visitor without an address has left', async () => {
-  const { chat } = await open('Una')
-  chat.stop()
-  await page.getByText('The visitor has left without giving an email address').waitFor({ timeout: 30_000 })
+test('a reply to a visitor who left without an address says so, also after Resolve', async () => {
+  const una = await open('Una')
+  una.chat.stop()
+  await field().fill('It is in stock')
+  await page.keyboard.press('Enter')
+  const notEmailed = page.getByRole('log').getByText('The visitor left without an address')
+  await notEmailed.waitFor({ timeout: 30_000 })
+  await site.api('POST', `conversations/${una.session}/close`, {})
+  await page.evaluate(session => location.assign(`#all/${session}`), una.session)
+  await page.reload()
+  await notEmailed.waitFor()
 })
 
 async function signIn({ chat }: Customer, user: string): Promise<Customer> {

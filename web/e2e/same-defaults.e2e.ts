@@ -65,6 +65,9 @@ async function same<T>(apis: readonly Api[], read: (api: Api) => Promise<T>): Pr
   return first as T
 }
 
+/** An owner's sign-in fills `base_url` with the address that they used, which differs between the clusters. */
+const mailSettings = async (api: Api) => ({ ...(await api('GET', 'mail')), base_url: undefined })
+
 const click = (name: string) => admin.getByRole('button', { name, exact: true }).last().click()
 const field = (name: string) => admin.getByRole('dialog').getByLabel(name, { exact: true })
 
@@ -93,8 +96,9 @@ test('a site', async () => {
   apiCluster.admin('sites', 'add', '--name', 'huts')
   byCommand = apiOf(apiCluster, await apiCluster.agent('fern', 'owner', 'huts'))
 
-  for (const path of ['settings', 'rules', 'sla', 'mail', 'appearance', 'sign-in'])
+  for (const path of ['settings', 'rules', 'sla', 'appearance', 'sign-in'])
     await same([byPage, byApi, byCommand], api => api('GET', path))
+  expect(await same([byPage, byApi, byCommand], mailSettings)).toMatchObject({ on: true, can_send: false })
 })
 
 test('an agent', async () => {
@@ -147,8 +151,8 @@ test('a retention period', async () => {
 
 test('a mailbox', async () => {
   const address = 'help@tents.example'
-  await openAdminPage(admin, 'Email and messaging')
-  await admin.getByRole('button', { name: 'A shared mailbox' }).click()
+  await openAdminPage(admin, 'Email')
+  await click('Connect a mailbox')
   await field('Name').fill('support')
   await field('Provider').selectOption('other')
   await field('Email address').fill(address)
@@ -160,4 +164,5 @@ test('a mailbox', async () => {
 
   const { accounts } = await same([byPage, byApi], api => api<{ accounts: Json[] }>('GET', 'channel-accounts'))
   expect(accounts).toMatchObject([{ fields: { folders: 'on', quoting: 'on', acknowledgment: 'on' } }])
+  await same([byPage, byApi], mailSettings)
 })

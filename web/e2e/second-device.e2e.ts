@@ -1,4 +1,5 @@
-// A visitor's details survive a page load on a device that does not know them, so the answer is still emailed.
+// A visitor's details survive a page load on a device that does not know them, so the answer is still emailed. They can
+// correct their address, and each of their devices has their whole history.
 import { createHmac } from 'node:crypto'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
@@ -11,10 +12,12 @@ import { openWidget, startConversation, TestSite, WITHIN_MS, writeInWidget } fro
 const site = new TestSite()
 const smtp = new SmtpServer()
 let shop: TestProxy
+let secret: string
 
 beforeAll(async () => {
   await site.start(1, await smtp.start())
   await site.api('PUT', 'mail', { on: true, base_url: site.base, missed_after_s: 2 })
+  secret = (await site.api<{ secret: string }>('PUT', 'identity-keys/shop')).secret
   shop = await TestProxy.start()
 })
 afterAll(async () => {
@@ -54,6 +57,8 @@ function factsAfterPageLoad(session: string): Promise<Record<string, string>> {
   })
 }
 
+const setStatus = (state: 'online' | 'away') => site.api('PUT', 'me/seat', { state })
+
 async function expectAnswerByEmail(session: string, address: string): Promise<void> {
   const find = (pattern: RegExp) =>
     until(`${address} gets ${pattern}`, WITHIN_MS, () =>
@@ -63,6 +68,7 @@ async function expectAnswerByEmail(session: string, address: string): Promise<vo
   const agent = new TestAgent([site.base], site.token)
   onTestFinished(() => agent.stop())
   const { agent: fern } = (await site.api<{ agent: { agent: string } }>('GET', 'me')).agent
+  await setStatus('online')
   await expect
     .poll(() => site.api('POST', `conversations/${session}/transfer`, { agent: fern }).then(() => true), {
       timeout: WITHIN_MS,
@@ -73,10 +79,14 @@ async function expectAnswerByEmail(session: string, address: string): Promise<vo
   const confirmed = await fetch(site.base + (await find(/v1\/confirm\/\S+/)), { method: 'POST' })
   expect(confirmed.status).toBe(200)
   await find(/It ships on Monday/)
+  // An agent stays online for a while after disconnecting, and the next visitor would not be asked for an address.
+  await setStatus('away')
+  await expect
+    .poll(() => site.api('GET', 'sites/demo/widget'), { timeout: WITHIN_MS })
+    .toMatchObject({ available: false })
 }
 
 test("a user's second device knows the address that they saved, and the answer is emailed", async () => {
-  const { secret } = await site.api<{ secret: string }>('PUT', 'identity-keys/shop')
   const identity = { hmac: { user: 'gus', hash: createHmac('sha256', secret).update('gus').digest('hex') } }
   const laptop = await openShop({ identity, facts: { plan: 'pro' } })
   const panel = await startConversation(laptop)
@@ -96,6 +106,75 @@ test("a user's second device knows the address that they saved, and the answer i
   expect((await asked).status()).toBe(200)
   await phone.context().close()
   await expectAnswerByEmail(session, 'gus@example.org')
+})
+
+test('each chat from before a sign-in is in the history of another device, until it is unlinked', async () => {
+  const identity = { hmac: { user: 'ivy', hash: createHmac('sha256', secret).update('ivy').digest('hex') } }
+  const chats: string[] = []
+  for (const [at, text] of ['Do you have a voucher?', 'Does it come in green?'].entries()) {
+    const email = `guest${at}@example.org`
+    const laptop = await openShop({ facts: { email } })
+    const panel = await startConversation(laptop)
+    await writeInWidget(panel, text)
+    await panel.getByText('Delivered').waitFor()
+    const session = await sessionWith(email)
+    await site.api('POST', `conversations/${session}/close`, {})
+    await laptop.evaluate(`$everdesk.push(['identify', ${JSON.stringify(identity)}])`)
+    await until('the chat is linked', WITHIN_MS, async () => {
+      return (await site.api<{ merged_into: string | null }>('GET', `conversations/${session}`)).merged_into
+    })
+    await laptop.context().close()
+    chats.push(session)
+  }
+
+  const phone = await openShop({ identity })
+  const panel = await openWidget(phone)
+  await expect.poll(() => panel.getByRole('log').textContent(), { timeout: WITHIN_MS }).toMatch(/voucher.*green/s)
+
+  await site.api('DELETE', `customers/${chats[1]}/parent`)
+  await expect
+    .poll(() => site.api('GET', `conversations/${chats[1]}`), { timeout: WITHIN_MS })
+    .toMatchObject({ merged_into: null })
+  await phone.reload()
+  await openWidget(phone)
+  await panel.getByText('Do you have a voucher?').waitFor()
+  expect(await panel.getByText('Does it come in green?').count()).toBe(0)
+  expect(await panel.getByRole('alert').count()).toBe(0)
+  await phone.context().close()
+})
+
+test('a visitor corrects their address on a phone, and page data does not replace it', async () => {
+  const phone = await openShop({ facts: { email: 'ada@exmple.org' } }, { viewport: { width: 320, height: 568 } })
+  const panel = await startConversation(phone)
+  await writeInWidget(panel, 'Is the stove in stock?')
+  const field = panel.getByLabel('Get our reply by email')
+  const session = await sessionWith('ada@exmple.org')
+  const change = async () => {
+    await panel.getByRole('button', { name: 'More', exact: true }).click()
+    await panel.getByRole('menuitem', { name: 'Change email address' }).click()
+  }
+
+  await change()
+  expect(await field.inputValue()).toBe('ada@exmple.org')
+  await field.fill('ada@example')
+  await field.press('Enter')
+  await panel.getByText('Enter a valid email address').waitFor()
+  await field.fill('ada@example.com')
+  await panel.getByRole('button', { name: 'Save' }).click()
+  await sessionWith('ada@example.com')
+  await phone.setViewportSize({ width: 1280, height: 720 })
+
+  await phone.reload()
+  await phone.evaluate(`$everdesk.push(['update', { facts: { email: 'page@example.org' } }])`)
+  await openWidget(phone)
+  await change()
+  await expect.poll(() => field.inputValue(), { timeout: WITHIN_MS }).toBe('ada@example.com')
+  await field.fill('ada@example.org')
+  await field.press('Enter')
+  expect(await sessionWith('ada@example.org')).toBe(session)
+  await phone.context().close()
+  await expectAnswerByEmail(session, 'ada@example.org')
+  expect(smtp.emails.filter(({ to }) => /exmple|example\.com|page@/.test(to))).toEqual([])
 })
 
 test("a message left after hours is answered by email after the browser clears the frame's storage", async () => {

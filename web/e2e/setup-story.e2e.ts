@@ -179,6 +179,6 @@ test('outside business hours, visitors see when the team is back', async () => {
     await field('Date').last().fill(new Date(time).toISOString().slice(0, 10))
   }
   await submit()
-  await admin.getByText('Email replies are off').waitFor()
+  await admin.locator('ol.week').waitFor()
   await visit('/', async page => (await openWidget(page)).getByText("We'll be back").waitFor())
 })

@@ -266,3 +266,26 @@ test("a started reply follows the correction of its customer's address", async (
   }
   await poll(sentTo).toMatchObject([{ address: 'pia@home.example' }])
 })
+
+test("a stranger's answer joins the ticket with a mark, and is moved to a new ticket", async () => {
+  const session = await receive('shed', 'una@home.example')
+  expect(await receive('aside', 'val@trade.example', 'References: <shed@example.org>', `Cc: ${FITTER}`)).toBe(session)
+  const agent = await site.logIn(`/desk/console/#all/${session}`)
+  const card = agent.locator('.is-email').filter({ hasText: 'Question aside' })
+  await card.getByText('New to this thread').waitFor()
+  // The composer is one line until it is used.
+  await replyField(agent).click()
+  await agent.locator('.envelope-hint').getByText(FITTER).waitFor()
+  await agent.evaluate(axe)
+  expect.soft(await axeViolations(agent)).toEqual([])
+
+  await card.hover()
+  await card.locator('.message-menu button').click()
+  await agent.getByRole('menuitem', { name: 'Move to a new ticket' }).click()
+  await agent.waitForURL(url => !url.hash.includes(session))
+  await card.waitFor()
+  await agent.goto(`${site.base}console/#all/${session}`)
+  await agent.getByRole('button', { name: 'Open ticket' }).waitFor()
+  expect(await card.count()).toBe(0)
+  await agent.context().close()
+})

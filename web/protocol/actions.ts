@@ -55,7 +55,7 @@ export interface ChatActions {
 
   /**
    * Adds facts about the visitor (`name`, `email`, ...) to the existing ones. Call it before the first message.
-   * `isTyped` is true if they come from the visitor instead of the host page.
+   * `isTyped` is true for the visitor's form answers, which the host page's facts never replace.
    */
   about(facts: Facts, isTyped?: boolean): void
   /** Selects the team for future conversations. With null, the site's routing rules decide. */

@@ -342,7 +342,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   }
 
   about(facts: Facts, isTyped?: boolean): void {
-    this.#withOnline(({ profile }) => profile.setFacts(facts, isTyped))
+    this.#withOnline(({ profile }) => (isTyped ? profile.setAnswers(facts) : profile.setFacts(facts)))
     this.#changed()
   }
 

@@ -58,7 +58,8 @@ export class Connection {
   #pending = new Map<number, PendingRequest>()
   /** Rate-limited requests, by the timer that sends them again. */
   #delayed = new Map<ReturnType<typeof setTimeout>, PendingRequest['onResponse']>()
-  #lastAbout: unknown
+  /** The last `about` with page data, and the last with form answers. */
+  #lastAbout = new Map<boolean, unknown>()
   /** Resolves when all frames received so far have been handled. Null if none is waiting. */
   #backlog: Promise<void> | null = null
   #receivedAt = 0
@@ -128,7 +129,7 @@ export class Connection {
   /** Returns false if there is no connection. Nothing is sent then, and `onResponse` is not called. */
   request<V extends keyof Requests>(verb: V, body: Requests[V], onResponse?: (frame: ServerFrame) => void): boolean {
     if (!this.#isReady) return false
-    if (verb === 'about') this.#lastAbout = body
+    if (verb === 'about') this.#lastAbout.set('form' in body, body)
     this.#write(verb, body, frame => {
       const wait =
         RETRIED_VERBS.has(verb) && frame.error?.code === 'rate_limited' ? frame.error.retry_after_ms : undefined
@@ -136,7 +137,7 @@ export class Connection {
       const timer = setTimeout(() => {
         this.#delayed.delete(timer)
         // An older `about` must not overwrite a newer one.
-        if (verb === 'about' && body !== this.#lastAbout) onResponse?.(frame)
+        if (verb === 'about' && body !== this.#lastAbout.get('form' in body)) onResponse?.(frame)
         else this.request(verb, body, onResponse)
       }, wait)
       this.#delayed.set(timer, onResponse)

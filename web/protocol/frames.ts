@@ -80,7 +80,7 @@ export interface Requests {
   typing: { session: string; on: boolean; draft?: string }
   close: { session: string; seen?: number }
   handoff: { session: string }
-  about: { session: string; facts: Readonly<Record<string, string>>; team?: string; channel?: string }
+  about: { session: string; facts: Readonly<Record<string, string>>; team?: string; channel?: string; form?: true }
   visit: { session: string; trail: readonly VisitedPage[]; referrer?: string; visits?: number }
   trigger: { session: string; trigger: string }
   ping: { heads?: { session: string; seq: number }[] }

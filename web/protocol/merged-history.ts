@@ -1,4 +1,4 @@
-// Relates the history from before a sign-in, which belongs to another session, to the events of the verified session.
+// Places the histories from before sign-ins, which belong to other sessions, among the events of the verified session.
 import { findLast, last } from '../ui/list.ts'
 import type { SessionEvent } from './frames.ts'
 
@@ -11,33 +11,50 @@ export interface MergedHistory {
   myRead?: number | null
 }
 
-/** Returns the newest merge, unless its history, or that of a later sign-in, is known. */
-export function unloadedMerge(events: readonly SessionEvent[], known?: MergedHistory): SessionEvent | undefined {
-  const merge = findLast(events, ({ kind }) => kind === 'merged')
-  const newest = known && last(known.events)
-  return merge?.upto && !(newest && (newest.session === merge.earlier || newest.ts > merge.ts)) ? merge : undefined
+export interface PlacedHistory {
+  history: MergedHistory
+  /** The index of the session's own event before which it is shown. */
+  at: number
+  merge: SessionEvent | undefined
+  /** Its events, without their end if their conversation continues. */
+  shown: readonly SessionEvent[]
+  isOpen: boolean
 }
 
-/** Places the earlier events at their merge. Their end is omitted if their conversation continues. */
-export function placeHistory(events: readonly SessionEvent[], earlier: readonly SessionEvent[]) {
-  const end = last(earlier)
-  const merge = events.find(event => event.kind === 'merged' && event.earlier === end?.session)
-  // The first message after a sign-in can reach the verified session before the merge does.
-  const isLater = ({ kind, ts }: SessionEvent) => ts > (end?.ts ?? 0) && (!merge || kind === 'message')
-  const next = events.findIndex(event => event === merge || isLater(event))
-  const before = next < 0 ? events : events.slice(0, next)
+/** Places each history at its merge. `histories` are ordered by sign-in, and the result is in display order. */
+export function placeHistories(events: readonly SessionEvent[], histories: readonly MergedHistory[]): PlacedHistory[] {
+  const placed: PlacedHistory[] = []
+  for (const history of histories) {
+    const end = last(history.events)
+    if (!end) continue
+    const merge = events.find(event => event.kind === 'merged' && event.earlier === end.session)
+    // The first message after a sign-in can reach the verified session before the merge does.
+    const isLater = ({ kind, ts }: SessionEvent) => ts > end.ts && (!merge || kind === 'message')
+    const next = events.findIndex(event => event === merge || isLater(event))
+    const before = next < 0 ? events : events.slice(0, next)
+    const shown = withoutHandover(history.events, merge)
+    // A conversation that has ended must not split one that is open.
+    const continued = placed.flatMap(({ at, isOpen }) => (isOpen ? at : []))
+    const start = shown.some(({ kind }) => kind === 'closed') ? startOfOpen(before, continued) : undefined
+    placed.push({ history, at: start ?? before.length, merge, shown, isOpen: startOfOpen(shown) !== undefined })
+  }
+  return placed.sort((a, b) => a.at - b.at || Number(a.isOpen) - Number(b.isOpen))
+}
+
+/** Omits the event with which the merge closed a conversation. */
+function withoutHandover(events: readonly SessionEvent[], merge?: SessionEvent): readonly SessionEvent[] {
+  const end = findLast(events, ({ kind }) => kind === 'closed' || kind === 'message')
+  const isHandover = end?.kind === 'closed' && end.by?.kind === 'system'
   const isRecent = !merge || merge.ts - (end?.ts ?? 0) < MERGE_DELAY_MS_MAX
-  const continues = end?.kind === 'closed' && end.by?.kind === 'system' && isRecent
-  const shown = continues ? earlier.slice(0, -1) : earlier
-  // A conversation that has ended must not split one that is open.
-  const start = shown.some(({ kind }) => kind === 'closed') ? startOfOpen(before) : undefined
-  return { at: start ?? before.length, merge, shown }
+  return isHandover && isRecent ? events.filter(event => event !== end) : events
 }
 
-function startOfOpen(events: readonly SessionEvent[]): number | undefined {
+/** `continued` are the indexes at which another session's conversation continues. */
+function startOfOpen(events: readonly SessionEvent[], continued: readonly number[] = []): number | undefined {
   let start: number | undefined
   let startOfClosed = 0
   for (const [index, { kind, from }] of events.entries()) {
+    if (continued.includes(index)) start ??= index
     if (kind === 'closed') {
       startOfClosed = start ?? startOfClosed
       start = undefined

@@ -1,14 +1,15 @@
 // Manages all communication with the nodes. It is loaded after the first render, which does not need it.
+import { findLast } from '../ui/list.ts'
 import { Connection } from './connection.ts'
 import { decryptFrame } from './end-to-end/events.ts'
 import { VisitorEncryption } from './end-to-end/visitor.ts'
 import { Fallback } from './fallback.ts'
 import type { ServerFrame, SessionEvent } from './frames.ts'
-import { unloadedMerge } from './merged-history.ts'
+import { LinkedChats } from './linked-chats.ts'
 import { onNetworkChange } from './network.ts'
 import type { Account, OutboxEntry, OutboxEvents } from './outbox.ts'
 import { Profile } from './profile.ts'
-import { HISTORY_PAGE, type SendRequest, Session } from './session.ts'
+import { type SendRequest, Session } from './session.ts'
 import { SignIn, type SignInOptions } from './sign-in.ts'
 import type { Agent, ChatState, SiteInfo } from './state.ts'
 import { withStoredText } from './stored-text.ts'
@@ -57,10 +58,14 @@ export class Online {
   #hasWaitingUploads = false
   #connection: Connection
   #stopNetwork = () => {}
+  /** Whether a connection has subscribed to this session. Until then, it may still have the previous token. */
+  #isWelcomed = false
   #isEnding = false
   #wantsHandoff = false
   #requestedBefore = 0
-  #requestedEarlier: string | undefined
+  #linkedChats: LinkedChats | undefined
+  /** The last assignment or end of a conversation when this connection read the address. */
+  #addressReadFor: string | undefined
   #rating: { score: number; comment?: string } | null = null
 
   constructor(options: OnlineOptions, events: OnlineEvents) {
@@ -94,6 +99,8 @@ export class Online {
     this.profile = new Profile(store, site, {
       request: this.request,
       keepsFacts: () => !!options.siteInfo().keepsFacts,
+      mailStatus: () => this.#mailStatus(),
+      onChange: events.onChange,
     })
     this.uploads = new Uploads(
       () => this.#uploadTarget(),
@@ -136,8 +143,9 @@ export class Online {
   stop(): void {
     this.signIn.stop()
     this.#stopNetwork()
-    this.profile.triggers.stop()
+    this.profile.stop()
     this.session?.stop()
+    this.#linkedChats?.stop()
     this.#connection.close()
   }
 
@@ -193,6 +201,18 @@ export class Online {
     const onLive = (event: SessionEvent) => this.#isHidden || this.#events.onLive(event)
     const events = { request: this.request, onChange, onLive, onGap: () => this.restart() }
     this.session = account && new Session(account.session, events)
+    this.#isWelcomed = false
+    this.#resetLinkedChats()
+  }
+
+  #resetLinkedChats() {
+    this.#linkedChats?.stop()
+    this.#linkedChats = new LinkedChats({
+      request: this.request,
+      stored: () => this.signIn.earlier,
+      deleteStored: () => void this.signIn.saveEarlier(undefined),
+      onChange: this.#events.onChange,
+    })
   }
 
   #connect() {
@@ -255,7 +275,7 @@ export class Online {
     void this.#encryption.checkSite()
     if (!session) return
     this.#gateTriggers()
-    this.#loadEarlier(session)
+    if (this.#isWelcomed) this.#loadRelated(session)
     if (this.#hasWaitingUploads && this.#encryption.isEncrypted !== undefined) {
       this.#hasWaitingUploads = false
       this.uploads.wake()
@@ -283,18 +303,16 @@ export class Online {
     outbox.add({ rate })
   }
 
-  /** Loads the messages from before a sign-in on another device. Only that device has the keys of an encrypted chat. */
-  #loadEarlier(own: Session) {
-    const { earlier, upto = 0 } = unloadedMerge(own.log.events, this.signIn.earlier) ?? {}
-    const canRead = this.account?.user !== undefined && this.#encryption.isEncrypted === false
-    if (!earlier || earlier === this.#requestedEarlier || !canRead) return
-    const onResponse = ({ history }: ServerFrame) => {
-      if (!history || own !== this.session) return
-      this.signIn.earlier = { events: history.events, theirRead: 0 }
-      this.#events.onChange()
-    }
-    if (this.request('history', { session: earlier, before: upto + 1, limit: HISTORY_PAGE }, onResponse))
-      this.#requestedEarlier = earlier
+  /** Loads the chats from before sign-ins, and the address. */
+  #loadRelated({ log, hasHistory }: Session) {
+    const { events } = log
+    // Only the device that wrote an encrypted chat has its keys.
+    if (this.account?.user !== undefined) this.#linkedChats?.load(events, this.#encryption.isEncrypted === false)
+    // A visitor without any event has not been asked for an address. An agent may have changed it by the next step.
+    const step = `${findLast(events, ({ kind }) => kind === 'assigned' || kind === 'closed')?.seq}`
+    if (!hasHistory || !events.length || step === this.#addressReadFor) return
+    this.#addressReadFor = step
+    void this.profile.loadAddress()
   }
 
   /** Computes the part of the state that derives from the session. */
@@ -312,7 +330,7 @@ export class Online {
       isUnavailable,
       visitor: account && { visitor: account.visitor, session: account.session },
       isIdentified: account?.user !== undefined,
-      email: this.profile.email,
+      ...this.profile.addressOf(account?.session, account?.user !== undefined),
       team: this.profile.team,
       hasEarlier: (session?.log.first ?? 1) > 1,
       isLoadingEarlier: session?.isLoading ?? false,
@@ -329,9 +347,10 @@ export class Online {
     const { session } = this
     const { unsent, failed } = this.#options.outbox
     const isOwn = ({ who }: OutboxEntry) => who?.user === undefined || who.user === this.account?.user
+    const events = session?.log.events ?? []
     return buildTimeline({
-      earlier: this.signIn.earlier,
-      events: session?.log.events ?? [],
+      earlier: this.#linkedChats?.histories(events) ?? [],
+      events,
       typingBot: session?.bot,
       unsent: unsent.filter(isOwn),
       failed: failed.filter(isOwn),
@@ -358,8 +377,11 @@ export class Online {
       this.#gateTriggers()
     } else if (!event) this.session?.handleFrame(frame)
     else {
-      // Erasing a visitor also erases the history of their merged anonymous session.
-      if (event.kind === 'erased') void this.signIn.saveEarlier(undefined)
+      // Erasing a visitor also erases the history of their merged anonymous sessions.
+      if (event.kind === 'erased') {
+        void this.signIn.saveEarlier(undefined)
+        this.#resetLinkedChats()
+      }
       if (event.session === this.session?.id) this.session.push(event)
       if (event.cid) this.#options.outbox.settle(event.cid)
     }
@@ -384,14 +406,14 @@ export class Online {
 
   #handleWelcome(sessions: readonly { session: string; head: number }[]) {
     this.#requestedBefore = 0
-    this.#requestedEarlier = undefined
+    this.#addressReadFor = undefined
+    this.#linkedChats?.handleWelcome()
     const current = sessions.find(({ session }) => session === this.session?.id)
     if (current) {
       this.profile.handleWelcome(current.session)
       this.session?.handleWelcome(current.head)
-      // A visitor without any event has not been asked for an address.
-      if (current.head > 0)
-        void this.profile.loadEmail(async () => (await this.#mailStatus()).email).then(this.#events.onChange)
+      this.#isWelcomed = true
+      this.#events.onChange()
     }
     this.#options.outbox.restart()
   }

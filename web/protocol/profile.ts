@@ -1,11 +1,12 @@
-// The host page's data about its visitor: facts, the chosen team and page views. It is sent on every new connection.
-// Invariant: a fact that a node has stored is sent again only if it is set again, because another device may have
-// changed it since.
+// The data about a visitor: the host page's facts, form answers, the chosen team and page views.
+// Invariant: a fact or an answer that a node has stored is sent again only if it is set again, because another device
+// may have changed it since.
 import { withoutSecrets } from './page-url.ts'
 import type { SendRequest } from './session.ts'
 import type { Facts } from './state.ts'
 import type { Store } from './store.ts'
 import { nextPage, type Page, Triggers, type Visit } from './visit.ts'
+import type { MailStatus } from './visitor-api.ts'
 
 const FACTS_MAX = 32
 const NAME_BYTES_MAX = 64
@@ -39,6 +40,16 @@ interface About {
   page?: string
   /** The values that this session is known to have received. */
   acked?: { session: string; facts: Facts } | undefined
+  /** The form answers that no node is known to have stored. */
+  answers?: Facts | undefined
+  address?: Address | undefined
+}
+
+/** Where a session's replies go, as last known. */
+interface Address {
+  session: string
+  email: string
+  isLocked: boolean
 }
 
 /** The last conversation that this device started, and the team that was chosen at the time. */
@@ -50,6 +61,7 @@ interface StartedConversation {
 /** The data that the page has set for the user of a pending `identify`. It is not sent until it is released. */
 export interface HeldProfile {
   facts: Facts
+  answers?: Facts | undefined
   team?: string | null
   /** Page views from this time on belong to that user. */
   since: number
@@ -65,6 +77,8 @@ export interface ProfileNode {
   request: SendRequest
   /** False while a node of release 0.5.0 may replace all facts with those that it receives. */
   keepsFacts(): boolean
+  mailStatus(): Promise<MailStatus>
+  onChange(): void
 }
 
 export class Profile {
@@ -82,8 +96,10 @@ export class Profile {
   #started: StartedConversation | undefined
   /** Once `about` has been sent, an empty one must be sent too, to clear the team on the node. */
   #hasSentAbout = false
-  /** Whether this page has set the fact `email`. Otherwise it was typed, or stored by an earlier page. */
+  /** Whether this page has set the fact `email`. Otherwise an earlier page stored it. */
   #isEmailFromPage = false
+  /** Counts the requests for the address. Only the response to the latest one is current. */
+  #addressVersion = 0
   #visit: Visit | undefined
   #onFactsStored = () => {}
 
@@ -103,7 +119,12 @@ export class Profile {
     ])
     this.#started ??= started
     const own = this.#about
-    this.#about = { ...about, ...own, facts: { ...about?.facts, ...own.facts } }
+    this.#about = {
+      ...about,
+      ...own,
+      facts: { ...about?.facts, ...own.facts },
+      answers: { ...about?.answers, ...own.answers },
+    }
     this.#markUnsent(Object.keys(own.facts))
     const page = this.#visit?.trail.at(-1)
     this.#visit = page ? nextPage(visit, { ...page, referrer: this.#visit?.referrer }, page.at) : visit
@@ -116,33 +137,42 @@ export class Profile {
     this.#sendVisit()
   }
 
-  /** Adopts the address that the node has, which another device may have set. `read` returns null if there is none. */
-  async loadEmail(read: () => Promise<string | null | undefined>): Promise<void> {
-    const session = this.#session
-    const before = this.#about.facts.email
-    if (!session || 'email' in this.#unsentFacts) return
-    const email = await read().catch(() => undefined)
-    const isOutdated = session !== this.#session || before !== this.#about.facts.email || 'email' in this.#unsentFacts
-    if (email === undefined || isOutdated || (email ?? '') === (before ?? '')) return
-    this.#isEmailFromPage = false
-    this.#about = { ...this.#about, facts: { ...this.#about.facts, email: email ?? '' } }
-    this.#markAcked(session, { email: email ?? '' })
+  /** A response that arrives later is ignored. It would store the profile of a user who has since been removed. */
+  stop(): void {
+    this.#session = null
+    this.triggers.stop()
   }
 
-  setFacts(given: Facts, isTyped = false): void {
+  /** Reads the session's address, which another device, an agent or the site may have set. */
+  async loadAddress(): Promise<void> {
+    const session = this.#session
+    if (!session) return
+    const version = ++this.#addressVersion
+    const status = await this.#node.mailStatus().catch(() => undefined)
+    if (!status || version !== this.#addressVersion || session !== this.#session) return
+    const { email, can_email, can_change_email = !can_email } = status
+    this.#about = { ...this.#about, address: { session, email: email ?? '', isLocked: !can_change_email } }
+    this.save()
+    this.#node.onChange()
+  }
+
+  setFacts(given: Facts): void {
     const page = given.page && { page: withoutSecrets(given.page) }
-    const facts = filterFacts(
-      { ...given, ...page },
-      (name, value) => isTyped || !!value || !CONTACT_FACTS.includes(name),
-    )
+    const facts = filterFacts({ ...given, ...page }, (name, value) => !!value || !CONTACT_FACTS.includes(name))
     const [pageFacts, personal] = splitFacts(facts)
-    if (this.#early && !isTyped) this.#early.facts = sanitizeFacts({ ...this.#early.facts, ...personal })
+    if (this.#early) this.#early.facts = sanitizeFacts({ ...this.#early.facts, ...personal })
     if (!this.#held) {
-      this.#addFacts(facts, isTyped)
+      this.#addFacts(facts)
       return
     }
     this.#held.facts = sanitizeFacts({ ...this.#held.facts, ...personal })
     if (Object.keys(pageFacts).length > 0) this.#addFacts(pageFacts)
+  }
+
+  /** Stores what the visitor has typed into a form. An empty answer deletes the earlier one. */
+  setAnswers(answers: Facts): void {
+    if (this.#held) this.#held.answers = { ...this.#held.answers, ...answers }
+    else this.#addAnswers(answers)
   }
 
   /** Replaces the facts with those of the tab in which the visitor has signed in. */
@@ -154,27 +184,37 @@ export class Profile {
   }
 
   /**
-   * Called at a sign-in. On a shared computer, an address that was typed before it may be someone else's. A deletion
-   * from before it must not reach the user's facts either.
+   * Called at a sign-in, after which the page's facts are sent to the user's session. On a shared computer, answers
+   * and an earlier page's address may be someone else's. A deletion must not reach the user's facts either.
    */
-  forgetTypedEmail(): void {
+  keepPageFacts(): void {
     const facts = filterFacts(
       this.#about.facts,
       (name, value) => !!value && (name !== 'email' || this.#isEmailFromPage),
     )
-    this.#about = { ...this.#about, facts }
+    this.#about = { ...this.#about, facts, answers: undefined, address: undefined }
     this.save()
   }
 
-  #addFacts(facts: Facts, isTyped = false) {
-    if (facts.email) this.#isEmailFromPage = !isTyped
+  #addFacts(facts: Facts) {
+    if (facts.email) this.#isEmailFromPage = true
     this.#about = { ...this.#about, facts: sanitizeFacts({ ...this.#about.facts, ...facts }) }
     this.#markUnsent(Object.keys(facts))
     this.#sendAbout()
   }
 
-  get email(): string | undefined {
-    return this.#about.facts.email || undefined
+  #addAnswers(answers: Facts) {
+    this.#about = { ...this.#about, answers: sanitizeFacts({ ...this.#about.answers, ...answers }) }
+    this.#sendAbout()
+  }
+
+  /** The address of the session that is shown, and whether the visitor cannot change it. */
+  addressOf(session: string | undefined, isIdentified: boolean): { email: string | undefined; isEmailLocked: boolean } {
+    const { answers, address, facts } = this.#about
+    const known = address?.session === session ? address : undefined
+    const email = known?.isLocked ? known.email : (answers?.email ?? known?.email ?? facts.email)
+    // A user's token may have an address.
+    return { email: email || undefined, isEmailLocked: known?.isLocked ?? isIdentified }
   }
 
   get team(): string | undefined {
@@ -253,10 +293,11 @@ export class Profile {
 
   /** Applies the held data to the current visitor. */
   release(held: HeldProfile): void {
-    const { facts, team } = held
-    Object.assign(held, { facts: {}, team: undefined })
+    const { facts, answers, team } = held
+    Object.assign(held, { facts: {}, answers: undefined, team: undefined })
     if (team !== undefined) this.#applyTeam(team)
     if (Object.keys(facts).length > 0) this.#addFacts(facts)
+    if (answers) this.#addAnswers(answers)
     if (this.#held !== held) return
     this.#held = null
     this.#sendVisit()
@@ -264,7 +305,7 @@ export class Profile {
 
   /** Drops held data that was not released. */
   discard(held: HeldProfile): void {
-    Object.assign(held, { facts: {}, team: undefined })
+    Object.assign(held, { facts: {}, answers: undefined, team: undefined })
     if (this.#held !== held) return
     this.#held = null
     const trail = this.#visit?.trail.filter(({ at }) => at < held.since) ?? []
@@ -298,14 +339,36 @@ export class Profile {
     const session = this.#session
     if (!session || !(this.#hasAbout || this.#hasSentAbout)) return
     this.#hasSentAbout = true
-    const { team } = this.#about
-    const facts = sanitizeFacts({ ...this.#unsentFacts, ...splitFacts(this.#about.facts)[0] })
+    const { team, answers = {} } = this.#about
+    const about = { session, ...(team && { team }) }
+    // Release 0.5.0 has no form answers, and each request must have all facts.
+    const hasForms = this.#node.keepsFacts()
+    if (hasForms && Object.keys(answers).length > 0) {
+      this.#node.request('about', { ...about, facts: answers, form: true }, ({ error }) => {
+        if (!error && session === this.#session) this.#markAnswered(session, answers)
+      })
+    }
+    const facts = sanitizeFacts({
+      ...this.#unsentFacts,
+      ...splitFacts(this.#about.facts)[0],
+      ...(!hasForms && answers),
+    })
     const onStored = this.#onFactsStored
-    this.#node.request('about', { session, facts, ...(team && { team }) }, ({ error }) => {
+    this.#node.request('about', { ...about, facts }, ({ error }) => {
       if (error) return
       if (session === this.#session) this.#markAcked(session, facts)
       onStored()
     })
+  }
+
+  #markAnswered(session: string, sent: Facts) {
+    const answers = filterFacts(this.#about.answers ?? {}, (name, value) => sent[name] !== value)
+    const { address } = this.#about
+    const { email } = sent
+    const isKept = email === undefined || (address?.session === session && address.isLocked)
+    this.#about = { ...this.#about, answers, address: isKept ? address : { session, email, isLocked: false } }
+    this.save()
+    if (email !== undefined) void this.loadAddress()
   }
 
   get #unsentFacts(): Facts {
@@ -324,6 +387,9 @@ export class Profile {
       this.#about = { ...this.#about, acked: { session, facts: current } }
     }
     this.save()
+    // The page's address applies only if the session has no better one.
+    const isShown = this.#addressVersion > 0 || this.#about.address !== undefined
+    if (isShown && sent.email && sent.email !== this.#about.address?.email) void this.loadAddress()
   }
 
   #markUnsent(names: readonly string[]) {
@@ -332,8 +398,8 @@ export class Profile {
   }
 
   get #hasAbout() {
-    const { team, page, facts } = this.#about
-    return team !== undefined || page !== undefined || Object.keys(facts).length > 0
+    const { team, page, facts, answers } = this.#about
+    return team !== undefined || page !== undefined || Object.keys({ ...facts, ...answers }).length > 0
   }
 
   #sendVisit() {

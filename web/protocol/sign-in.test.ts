@@ -1,7 +1,7 @@
 // Tests a visitor who signs in, on one device or several.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { Chat } from './chat.ts'
-import { placeHistory } from './merged-history.ts'
+import { placeHistories } from './merged-history.ts'
 import { memoryStore } from './store.ts'
 import { FakeCluster } from './testing/fake-cluster.ts'
 import { seededRandom } from './testing/random.ts'
@@ -69,15 +69,16 @@ test.each(RESPONSE_DELAYS_MS)('a typed address does not reach the user who signs
   expect(chat.state.email).toBeUndefined()
 })
 
-test('an address from an earlier page does not reach the user who signs in', async () => {
+test("an earlier page's facts reach the user who signs in, but not its address or answers", async () => {
   const store = memoryStore()
   const first = await openPage(store)
-  first.about({ email: 'mia@example.org', name: 'Mia' }, true)
+  first.about({ email: 'mia@example.org', cart: '2' })
+  first.about({ name: 'Mia' }, true)
   await ask(first, 'Hello')
   first.stop()
   const chat = await openPage(store)
   await signIn(chat)
-  expect(factsSent(chat)).toEqual([{ name: 'Mia' }])
+  expect(factsSent(chat)).toEqual([{ cart: '2' }])
 })
 
 test.each([
@@ -146,7 +147,7 @@ test('a message that overtakes the merge follows the earlier ones', () => {
   const earlier = [{ session: 'old', seq: 1, ts: 10, kind: 'message' }]
   const message = { session: 'own', seq: 1, ts: 20, kind: 'message' }
   const merge = { session: 'own', seq: 2, ts: 30, kind: 'merged', earlier: 'old' }
-  expect(placeHistory([message, merge], earlier).at).toBe(0)
+  expect(placeHistories([message, merge], [{ events: earlier, theirRead: 0 }])).toMatchObject([{ at: 0 }])
 })
 
 test('a chat that a timeout closed before the sign-in stays closed', async () => {
@@ -200,7 +201,7 @@ test('a device learns a corrected or deleted address, and does not restore its o
 
 test("a page's empty value deletes a fact, but not the visitor's contact details", async () => {
   const laptop = await openAsAda()
-  laptop.about({ name: 'Ada', email: 'ada@example.org', cart: '2' }, true)
+  laptop.about({ name: 'Ada', email: 'ada@example.org', cart: '2' })
   await ask(laptop, 'Hello')
   const phone = await openAsAda()
   phone.about({ name: '', email: '', cart: '' })
@@ -244,6 +245,83 @@ test('all facts are sent while a node may still replace them', async () => {
   chat.about({ plan: 'pro' })
   await settle()
   expect(sessionOf(chat).facts).toEqual({ email: 'ada@example.org', plan: 'pro' })
+})
+
+test("page data does not replace a form's address, and is the user's after a sign-in", async () => {
+  const store = memoryStore()
+  const first = await openPage(store)
+  await settle()
+  first.about({ email: 'typed@example.org' }, true)
+  await ask(first, 'Hello')
+  first.stop()
+  const chat = await openPage(store)
+  chat.about({ email: 'page@example.org' })
+  await settle()
+  expect([sessionOf(chat).facts.email, chat.state.email]).toEqual(Array(2).fill('typed@example.org'))
+  await signIn(chat)
+  expect([sessionOf(chat).facts.email, chat.state.email]).toEqual(Array(2).fill('page@example.org'))
+})
+
+test('an address that the site has signed is shown, and cannot be changed', async () => {
+  const chat = await openAsAda()
+  sessionOf(chat).signedEmail = 'ada@shop.example'
+  chat.about({ email: 'typed@example.org' }, true)
+  await ask(chat, 'Hello')
+  expect(chat.state).toMatchObject({ email: 'ada@shop.example', isEmailLocked: true })
+})
+
+/** Writes anonymously on a new device, and signs in. */
+async function askAndSignIn(text: string, isAnswered: boolean, store = memoryStore()) {
+  const chat = await openPage(store)
+  await ask(chat, text)
+  const anonymous = sessionOf(chat)
+  if (isAnswered) cluster.append(anonymous, { kind: 'closed', by: AGENT })
+  await settle()
+  await signIn(chat)
+  return { chat, anonymous }
+}
+
+test('every linked chat is shown on each device, and an ended one does not split an open one', async () => {
+  const devices = [
+    await askAndSignIn('First', true),
+    await askAndSignIn('Open', false),
+    await askAndSignIn('Third', true),
+  ]
+  for (const chat of [...devices.map(({ chat }) => chat), await openAsAda()]) {
+    expect(texts(chat)).toEqual(['First', 'Third', 'Open'])
+    expect(chat.state.conversations.map(({ state }) => state)).toEqual(['ended', 'ended', 'waiting'])
+    expect(new Set(chat.state.items.map(({ key }) => key)).size).toBe(chat.state.items.length)
+  }
+})
+
+test('paging back finds a linked chat, with all of its pages', async () => {
+  const laptop = await openPage()
+  await ask(laptop, 'Voucher?')
+  const fill = (text: string) => {
+    for (let n = 0; n < 120; n++) cluster.append(sessionOf(laptop), { kind: 'message', from: AGENT, text })
+    cluster.append(sessionOf(laptop), { kind: 'closed', by: AGENT })
+    return settle()
+  }
+  await fill('Anonymous')
+  await signIn(laptop)
+  await fill('Signed in')
+  const phone = await openAsAda()
+  expect(texts(phone)).not.toContain('Anonymous')
+  void phone.loadEarlier()
+  await settle()
+  expect(texts(phone)).toEqual(['Voucher?', ...Array(120).fill('Anonymous'), ...Array(120).fill('Signed in')])
+})
+
+test('an unlinked chat disappears from every device, and the others stay', async () => {
+  const store = memoryStore()
+  await askAndSignIn('Mine', true)
+  const { chat, anonymous } = await askAndSignIn('Not mine', true, store)
+  chat.stop()
+  anonymous.mergedInto = undefined
+  for (const page of [await openAsAda(store), await openAsAda()]) {
+    expect([texts(page), page.state.refused, page.state.connection]).toEqual([['Mine'], null, 'online'])
+  }
+  expect(await store.get(['earlier', 'demo'])).toBeUndefined()
 })
 
 const BOB = { hmac: { user: 'bob', hash: '00' } }

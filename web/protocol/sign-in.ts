@@ -56,7 +56,7 @@ interface NamedUser {
 
 export class SignIn {
   account: Account | null = null
-  /** The messages from before the sign-in. */
+  /** The messages from before this device's last sign-in. */
   earlier: MergedHistory | undefined
   /** The server accepts no new visitors for now. */
   isUnavailable = false
@@ -325,7 +325,7 @@ export class SignIn {
     if (this.account?.user && account.session !== this.account.session) {
       profile.replaceVisitor()
       this.#chat.onUserLeft()
-    } else if (this.account && account.session !== this.account.session) profile.forgetTypedEmail()
+    } else if (this.account && account.session !== this.account.session) profile.keepPageFacts()
     this.account = account
     this.#refused = null
     this.isUnavailable = false

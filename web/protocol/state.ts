@@ -21,8 +21,10 @@ export interface ChatState {
   visitor: { visitor: string; session: string } | null
   /** The site has verified who the visitor is. */
   isIdentified?: boolean
-  /** The email address that the visitor or the host page provided, on any device. */
+  /** The address to which replies go. It may have been given on another device, or signed by the site. */
   email?: string | undefined
+  /** The site or an agent has set the address, or may have, so the visitor cannot give another one. */
+  isEmailLocked?: boolean
   /** The team that is chosen for the next conversation. */
   team?: string | undefined
   /** Oldest first, with unsent messages at the end. */

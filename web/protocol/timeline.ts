@@ -3,12 +3,13 @@
 import { plainTextOf } from '../ui/markdown-parser.ts'
 import { encryptionOf } from './end-to-end/events.ts'
 import type { Bot, Party, SendBody, SessionEvent, WireFile } from './frames.ts'
-import { type MergedHistory, placeHistory } from './merged-history.ts'
+import { type MergedHistory, type PlacedHistory, placeHistories } from './merged-history.ts'
 import type { OutboxEntry } from './outbox.ts'
 import type { Agent, Card, Conversation, FileInfo, MessageItem, TimelineItem } from './state.ts'
 
 export interface TimelineInput {
-  earlier?: MergedHistory
+  /** The chats from before the visitor's sign-ins, oldest sign-in first. */
+  earlier?: readonly MergedHistory[]
   /** Ordered by seq. */
   events: readonly SessionEvent[]
   /** The bot that was seen typing in the open conversation. */
@@ -76,11 +77,14 @@ class TimelineBuilder {
   }
 
   build(): Timeline {
-    const { earlier, events, unsent, failed } = this.#input
-    const { at, shown, merge } = placeHistory(events, earlier?.events ?? [])
-    for (const event of events.slice(0, at)) this.#add(event)
-    if (earlier) this.#addEarlier(earlier, shown, merge)
-    for (const event of events.slice(at)) this.#add(event)
+    const { earlier = [], events, unsent, failed } = this.#input
+    let next = 0
+    for (const placed of placeHistories(events, earlier)) {
+      for (const event of events.slice(next, placed.at)) this.#add(event)
+      this.#addEarlier(placed)
+      next = placed.at
+    }
+    for (const event of events.slice(next)) this.#add(event)
     for (const entry of [...failed, ...unsent].sort((a, b) => a.at - b.at)) this.#addUnsent(entry)
     this.#assignToBot(this.#input.typingBot)
     return {
@@ -96,13 +100,14 @@ class TimelineBuilder {
   }
 
   /** A merge closes the conversation in the old session and continues it in this one. Both parts are shown as one. */
-  #addEarlier({ theirRead, myRead = null }: MergedHistory, events: readonly SessionEvent[], merge?: SessionEvent) {
+  #addEarlier({ history, shown: events, merge }: PlacedHistory) {
+    const { theirRead, myRead = null } = history
     // The earlier replies stay unread until the visitor has read this session up to the merge.
     const isUnread = merge && merge.seq > (this.#input.myRead ?? merge.seq)
     const earlier = new TimelineBuilder({ ...this.#input, theirRead, myRead: isUnread ? myRead : null })
     for (const event of events) earlier.#add(event)
     // Items from the old session are read-only.
-    const earlierKey = ({ key }: { key: string }) => `earlier ${key}`
+    const earlierKey = ({ key }: { key: string }) => `earlier ${events[0]?.session} ${key}`
     for (const item of earlier.#items) {
       // A seq of the old session would refer to a different message in this one.
       this.#items.push({ ...item, key: earlierKey(item), seq: null, ...(item.kind === 'message' && { replyTo: null }) })

@@ -9,6 +9,14 @@ const post = (body: unknown, token?: string): RequestInit => ({
   body: JSON.stringify(body),
 })
 
+export interface MailStatus {
+  can_email: boolean
+  /** The address to which replies go, if the visitor may know it. */
+  email?: string | null
+  /** Release 0.5.0 omits it. */
+  can_change_email?: boolean
+}
+
 export class VisitorApi {
   #nodes: readonly string[]
   #site: string
@@ -59,8 +67,7 @@ export class VisitorApi {
     return (await requestAnyNode(this.#nodes, path, { headers: { Authorization: `Bearer ${token}` } })).blob()
   }
 
-  /** `email` is the address that the visitor or their page gave on any device. */
-  async mailStatus(token: string): Promise<{ can_email: boolean; email?: string | null }> {
+  async mailStatus(token: string): Promise<MailStatus> {
     const headers = { Authorization: `Bearer ${token}` }
     return (await requestAnyNode(this.#nodes, 'visitors/transcript/status', { headers })).json()
   }

@@ -4,8 +4,10 @@ import { erasureEn } from './words/erasure-en.ts'
 import { erasureZhCN } from './words/erasure-zh-CN.ts'
 import { createTranslator } from './words.ts'
 
+const PREVIEW = { conversations: 1, open: 0, linked: [], other_threads: [], archived_threads: [] }
+
 function textFor(profile: Promise<object>, t = createTranslator(erasureEn, 'en')) {
-  const get = vi.fn().mockResolvedValueOnce({ conversations: 1, open: 0 }).mockReturnValueOnce(profile)
+  const get = vi.fn().mockResolvedValueOnce(PREVIEW).mockReturnValueOnce(profile)
   return fetchErasureText({ get }, '1f', t)
 }
 
@@ -30,9 +32,20 @@ it('mentions nobody else for a customer with one name and no suggestions', async
 })
 
 it("warns of other customers' merged conversations", async () => {
-  const get = vi.fn().mockResolvedValueOnce({ conversations: 1, merged_from_others: 1 })
+  const get = vi.fn().mockResolvedValueOnce({ ...PREVIEW, merged_from_others: 1 })
   get.mockReturnValueOnce(profileOf(['Mia'], []))
   expect(await fetchErasureText({ get }, '1f', createTranslator(erasureEn, 'en'))).toContain('of another customer')
+})
+
+it("lists the linked tickets, and other customers' tickets in which they wrote", async () => {
+  const get = vi.fn().mockResolvedValueOnce({ ...PREVIEW, linked: ['a'], other_threads: ['b', 'c'] })
+  get.mockReturnValueOnce(profileOf(['Mia'], []))
+  const tickets = ['a', 'b'].map((session, at) => ({ session, number: 48 + at }))
+  get.mockResolvedValueOnce({ tickets })
+  const text = await fetchErasureText({ get }, '1f', createTranslator(erasureEn, 'en'))
+  expect(text).toContain('an email of theirs (#48).')
+  expect(text).toContain('2 tickets of other customers are erased too (#49, …).')
+  expect(text).not.toContain('Archived')
 })
 
 it('allows the erasure if the profile is unavailable', async () => {

@@ -26,7 +26,6 @@ import {
   titleOf,
 } from './platforms.ts'
 import { ConnectionTest, Failures, LastMessage } from './status.tsx'
-import { useMissedReplies } from './use-missed-replies.ts'
 import { WechatMenu } from './wechat-menu.tsx'
 import { useChannelWords } from './words.ts'
 
@@ -63,22 +62,22 @@ export function AccountSheet({ account, platform, onClose }: AccountSheetProps) 
     setDraft({ ...draft, ...part })
     setChanged(true)
   }
-  const missedReplies = useMissedReplies(draft, account, saved, () => setChanged(true))
   const save = async (next = draft) => {
     const name = saved?.name ?? nameFor(next, list?.accounts.map(each => each.name) ?? [])
     const result = await site.write<Account>('PUT', accountPath(name), bodyOf(next, name, saved))
     setStored(result)
     setDraft(draftOf(result))
-    await missedReplies?.save(name)
     setChanged(false)
   }
   useEffect(() => {
     const timer = setInterval(() => document.hidden || site.load(ACCOUNTS_PATH), POLL_MS)
     return () => clearInterval(timer)
   }, [site])
+  const isNewMailbox = !saved && draft.platform === 'email'
+  const title = `${saved ? titleOf(saved) : tAdmin('channels.new')} · ${t(`channel.${draft.platform}`)}`
   return (
     <Sheet
-      title={`${saved ? titleOf(saved) : tAdmin('channels.new')} · ${t(`channel.${draft.platform}`)}`}
+      title={isNewMailbox ? tAdmin('setup.connect_mailbox') : title}
       isWide
       staysOpen
       isChanged={isChanged}
@@ -102,7 +101,6 @@ export function AccountSheet({ account, platform, onClose }: AccountSheetProps) 
         change={change}
         saved={saved}
         isChanged={isChanged}
-        missedReplies={missedReplies}
         onTrust={trusted_authserv => save({ ...draft, fields: { ...draft.fields, trusted_authserv } })}
       />
       {draft.platform === 'wechat' && (

@@ -1,18 +1,18 @@
 import { useState } from 'preact/hooks'
 import type { Platform } from '../../ui/channels.ts'
 import { EditableList } from '../components/editable-list.tsx'
+import { useWords } from '../words.ts'
 import { AccountSheet, PlatformSheet } from './account-sheet.tsx'
 import './channels.css'
 import { PlatformTiles } from './platform-tiles.tsx'
-import { ACCOUNTS_PATH, type Account, type Accounts, accountPath, titleOf } from './platforms.ts'
-import { LastError, LastMessage, RefusedCallbacks, SignInWarning } from './status.tsx'
+import { ACCOUNTS_PATH, type Account, type Accounts, accountPath, listName, titleOf } from './platforms.ts'
+import { AccountProblems, LastMessage, ProblemTags } from './status.tsx'
+import { isFailing } from './status-texts.ts'
 import { useChannelWords } from './words.ts'
-
-/** If an error persists, a retry reports it again within this time. */
-const ERROR_REPEATS_MS = 900_000
 
 /** The site's accounts on messaging platforms. */
 export function Channels() {
+  const t = useWords()
   const [picked, pick] = useState<Platform | null>(null)
   return (
     <EditableList<Accounts, Account>
@@ -20,8 +20,8 @@ export function Channels() {
       description="channels.description"
       addLabel="channels.new"
       path={ACCOUNTS_PATH}
-      rows={({ accounts }) => accounts}
-      nameOf={account => (account.display_name ? `${account.display_name} (${account.name})` : account.name)}
+      rows={({ accounts }) => accounts.filter(({ platform }) => platform !== 'email')}
+      nameOf={listName}
       pathOf={({ name }) => accountPath(name)}
       removeWarning="channels.remove_warning"
       renderRow={account => <AccountRow account={account} />}
@@ -44,33 +44,31 @@ export function Channels() {
           <PlatformSheet onPick={pick} onClose={close} />
         )
       }}
-    />
+    >
+      <a class="btn ghost small" href="#mail">
+        {t('channels.mailboxes')}
+      </a>
+    </EditableList>
   )
 }
 
 function AccountRow({ account }: { account: Account }) {
   const t = useChannelWords()
-  const { platform, on, error, failures, left_out } = account
-  const isFailing = !!error && (Date.now() - error.at_ms < ERROR_REPEATS_MS || (account.received_ms ?? 0) < error.at_ms)
+  const { platform, on } = account
   return (
     <div class="channel-row">
       <p>
         <b dir="auto">{titleOf(account)}</b> <span class="tag">{t(`channel.${platform}`)}</span>{' '}
-        {!on && <span class="tag warn">{t('channel_account.off')}</span>}
         {on && platform === 'wecom' && !account.fields.open_kfid && (
           <span class="tag warn">{t('channel_account.unfinished')}</span>
         )}
-        {on && isFailing && <span class="tag danger">{t('channel_account.failing')}</span>}
-        {on && !isFailing && account.received_ms !== null && <span class="tag ok">{t('channel_account.active')}</span>}{' '}
-        {failures.length > 0 && (
-          <span class="tag danger">{t('channel_account.failed_count', { n: failures.length })}</span>
+        {on && !isFailing(account) && account.received_ms !== null && (
+          <span class="tag ok">{t('channel_account.active')}</span>
         )}{' '}
-        {left_out?.length > 0 && <span class="tag">{t('channel_account.left_out_count', { n: left_out.length })}</span>}
+        <ProblemTags account={account} />
       </p>
       {on && <LastMessage account={account} />}
-      <SignInWarning account={account} />
-      <LastError account={account} />
-      <RefusedCallbacks account={account} />
+      <AccountProblems account={account} />
     </div>
   )
 }

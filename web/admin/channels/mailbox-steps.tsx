@@ -10,7 +10,6 @@ import { useMailboxWords } from './mailbox-words.ts'
 import { type Account, ADDRESS_FIELD, changesServer, type Draft, type Field } from './platforms.ts'
 import { SenderTest } from './sender-test.tsx'
 import { LastMessage } from './status.tsx'
-import type { MissedReplies } from './use-missed-replies.ts'
 import { useChannelWords } from './words.ts'
 
 const CLIENT: readonly Field[] = [{ name: 'client_id' }, { name: 'client_secret', isSecret: true }]
@@ -26,8 +25,6 @@ interface MailboxProps {
   draft: Draft
   change: (part: Partial<Draft>) => void
   saved: Account | null
-  /** Null if the site already has a way to email missed chat replies. */
-  missedReplies: MissedReplies | null
 }
 
 export interface MailboxStepsProps extends MailboxProps {
@@ -81,7 +78,7 @@ export function MailboxSteps({ isChanged, onTrust, ...props }: MailboxStepsProps
 
 const needsConsent = (method: Method) => method === 'google' || method === 'microsoft'
 
-function MailboxFields({ draft, change, saved, missedReplies }: MailboxProps) {
+function MailboxFields({ draft, change, saved }: MailboxProps) {
   const t = useMailboxWords()
   const redirectUri = useRedirectUri()
   const { fields } = draft
@@ -182,14 +179,6 @@ function MailboxFields({ draft, change, saved, missedReplies }: MailboxProps) {
           onSwitch={on => change({ fields: { ...fields, [name]: on ? 'on' : 'off' } })}
         />
       ))}
-      {missedReplies && (
-        <Switch
-          label={t('mailbox.missed_replies')}
-          hint={t('mailbox.missed_replies_hint')}
-          isOn={missedReplies.isOn}
-          onSwitch={missedReplies.onSwitch}
-        />
-      )}
     </>
   )
 }

@@ -3,12 +3,15 @@ import { Icon } from '../../ui/icon.tsx'
 import { PLATFORM_ICONS } from './platform-icons.ts'
 import { useChannelWords } from './words.ts'
 
-/** A button for each platform that can be connected. */
+/** Mailboxes are connected on the Email page. */
+const APPS = PLATFORMS.filter(platform => platform !== 'email')
+
+/** A button for each messaging app that can be connected. */
 export function PlatformTiles({ onPick }: { onPick: (platform: Platform) => void }) {
   const t = useChannelWords()
   return (
     <ul class="platform-tiles" aria-label={t('channel_account.platform')}>
-      {PLATFORMS.map(platform => (
+      {APPS.map(platform => (
         <li key={platform}>
           <button type="button" class="btn" onClick={() => onPick(platform)}>
             <Icon path={PLATFORM_ICONS[platform]} />

@@ -171,3 +171,6 @@ export function bodyOf(draft: Draft, name: string, saved: Account | null): Parti
     ...(JSON.stringify(menu) !== JSON.stringify(before.menu) && { menu }),
   }
 }
+
+/** Names an account uniquely, for the buttons of its row. */
+export const listName = ({ name, display_name }: Account) => (display_name ? `${display_name} (${name})` : name)

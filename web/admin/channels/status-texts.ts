@@ -22,3 +22,9 @@ export function findingKey(code: string): Key | null {
   const key = `finding.${code}`
   return key in adminChannelsEn ? (key as Key) : null
 }
+
+/** If an error persists, a retry reports it again within this time. */
+const ERROR_REPEATS_MS = 900_000
+
+export const isFailing = ({ error, received_ms }: Account) =>
+  !!error && (Date.now() - error.at_ms < ERROR_REPEATS_MS || (received_ms ?? 0) < error.at_ms)

@@ -8,7 +8,7 @@ import { slowRequest } from '../site/slow-request.ts'
 import { useAction, useSite } from '../site/use-site.ts'
 import { needsSignIn } from './mailbox-presets.ts'
 import { ACCOUNTS_PATH, type Account, accountPath } from './platforms.ts'
-import { findingKey, lastMessage } from './status-texts.ts'
+import { findingKey, isFailing, lastMessage } from './status-texts.ts'
 import { useChannelWords } from './words.ts'
 
 export function LastMessage({ account }: { account: Account }) {
@@ -17,7 +17,33 @@ export function LastMessage({ account }: { account: Account }) {
   return <p class="muted">{t(key, { time: at_ms ? timeFormats(t.locale).ago(at_ms, t('now')) : '' })}</p>
 }
 
-export function RefusedCallbacks({ account: { refused_callbacks: refused } }: { account: Account }) {
+/** The tags of an account that is off, fails, or has lost messages. */
+export function ProblemTags({ account }: { account: Account }) {
+  const t = useChannelWords()
+  const { on, failures, left_out } = account
+  return (
+    <>
+      {!on && <span class="tag warn">{t('channel_account.off')}</span>}
+      {on && isFailing(account) && <span class="tag danger">{t('channel_account.failing')}</span>}{' '}
+      {failures.length > 0 && (
+        <span class="tag danger">{t('channel_account.failed_count', { n: failures.length })}</span>
+      )}{' '}
+      {left_out?.length > 0 && <span class="tag">{t('channel_account.left_out_count', { n: left_out.length })}</span>}
+    </>
+  )
+}
+
+export function AccountProblems({ account }: { account: Account }) {
+  return (
+    <>
+      <SignInWarning account={account} />
+      <LastError account={account} />
+      <RefusedCallbacks account={account} />
+    </>
+  )
+}
+
+function RefusedCallbacks({ account: { refused_callbacks: refused } }: { account: Account }) {
   const t = useChannelWords()
   if (!refused) return null
   const ago = (at_ms: number) => timeFormats(t.locale).ago(at_ms, t('now'))

@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks'
 import { type ExportAddition, fetchCustomerExport } from '../../api/customer-export.ts'
 import type { SiteResponse } from '../../api/schemas.ts'
+import { useErasureProgress } from '../../ui/erasure-progress.ts'
 import { fetchErasureText } from '../../ui/erasure-text.ts'
 import { visitorName } from '../../ui/names.ts'
 import { withWords } from '../../ui/page-words.ts'
@@ -30,6 +31,7 @@ export function Visitors() {
   const { act, problem } = useAction()
   const [hasErased, setHasErased] = useState(false)
   const [additions, setAdditions] = useState<readonly ExportAddition[]>([])
+  const { progress, follow } = useErasureProgress(site.api)
   const search = async () => {
     setHasErased(false)
     setFound(await findCustomers(site.api, query))
@@ -46,7 +48,7 @@ export function Visitors() {
       cancelLabel: t('cancel'),
     }
     if (!(await site.confirm(question))) return
-    await site.write('DELETE', `customers/${customer.session}`)
+    if (!(await follow(await site.write('DELETE', `customers/${customer.session}`)))) return
     setHasErased(true)
     if (found) setFound({ ...found, customers: found.customers.filter(each => each !== customer) })
   }
@@ -78,7 +80,10 @@ export function Visitors() {
           </button>
         </p>
       </form>
-      <div role="status">{hasErased && <p>{erasureWords('erasure.done')}</p>}</div>
+      <div role="status">
+        {progress && <p>{erasureWords('erasure.progress', { n: progress.left })}</p>}
+        {hasErased && <p>{erasureWords('erasure.done')}</p>}
+      </div>
       <ErrorMessage problem={problem} />
       {found?.partial && <Warning>{t('reports.partial')}</Warning>}
       {found?.customers.length === 0 && <EmptyState title={t('empty.no_results')} />}

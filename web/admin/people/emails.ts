@@ -19,8 +19,21 @@ export const canSetEmail = (site: Site, role: Role) => rankOf(role) < rankOf(sit
 export const saveEmail = (site: Site, agent: string, email: string, changes = [PATH]) =>
   site.write('PUT', `agents/${agent}/email`, { email: email.trim() || null }, { changes })
 
-/** Emails an invitation, or a password link if the teammate already has a password. Returns the address. */
-export async function emailLink(site: Site, agent: string, language: string): Promise<string> {
-  const { to } = await slowRequest<{ to: string }>(site, 'POST', `agents/${agent}/link/mail`, { language })
-  return to
+/** A link that the admin has to pass on. `notEmailed` is the node's reason, in English, if emailing it failed. */
+export interface LinkToCopy {
+  link: string
+  notEmailed?: string
+}
+
+export interface LinkHandlers {
+  onSent: (address: string) => void
+  onLink: (created: LinkToCopy) => void
+}
+
+/** Emails an invitation, or a password link if the teammate already has a password. */
+export async function emailLink(site: Site, agent: string, language: string, { onSent, onLink }: LinkHandlers) {
+  const path = `agents/${agent}/link/mail`
+  const { to, link, not_emailed } = await slowRequest<SiteResponse<'MailedLink'>>(site, 'POST', path, { language })
+  if (link && not_emailed) onLink({ link, notEmailed: not_emailed })
+  else onSent(to)
 }

@@ -4,13 +4,13 @@ import { Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { canSetEmail, emailLink, saveEmail, useEmails } from './emails.ts'
+import { canSetEmail, emailLink, type LinkToCopy, saveEmail, useEmails } from './emails.ts'
 import { type Desk, parseList } from './people-data.ts'
 import { type SeatDraft, SeatFields } from './seat-fields.tsx'
 
 interface Props {
   onClose: () => void
-  onLink: (link: string, name: string) => void
+  onLink: (created: LinkToCopy, name: string) => void
   onSent: (address: string) => void
 }
 
@@ -50,10 +50,11 @@ export function Invite({ onClose, onLink, onSent }: Props) {
       await site.write('PUT', `seats/${agent}`, seat, { changes: ['desk'] })
     }
     if (hasEmail) await saveEmail(site, agent, email)
-    if (isEmailed) return onSent(await emailLink(site, agent, t.language))
-    const { link } = await site.write<SiteResponse<'MadeLink'>>('POST', `agents/${agent}/link`)
     // Waits until this sheet has closed.
-    setTimeout(() => onLink(link, name.trim()))
+    const showLink = (link: LinkToCopy) => void setTimeout(() => onLink(link, name.trim()))
+    if (isEmailed) return emailLink(site, agent, t.language, { onSent, onLink: showLink })
+    const { link } = await site.write<SiteResponse<'MadeLink'>>('POST', `agents/${agent}/link`)
+    showLink({ link })
   }
   return (
     <Sheet

@@ -16,7 +16,7 @@ import { ImportSheet } from '../import/import-sheet.tsx'
 import { peopleImporter } from '../import/importers.ts'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { useEmails } from './emails.ts'
+import { type LinkToCopy, useEmails } from './emails.ts'
 import { Invite } from './invite.tsx'
 import { PasswordLink } from './password-link.tsx'
 import { type Desk, rankOf, seatOf, unstaffedTeams } from './people-data.ts'
@@ -25,7 +25,7 @@ import { PersonSheet } from './person-sheet.tsx'
 import { useAuthWords } from './words.ts'
 
 type OpenSheet =
-  { sheet: 'invite' | 'import' } | { sheet: 'edit'; person: AgentView } | { sheet: 'link'; link: string; name: string }
+  { sheet: 'invite' | 'import' } | { sheet: 'edit'; person: AgentView } | ({ sheet: 'link'; name: string } & LinkToCopy)
 /** Lists with at least this many people get a search field. */
 const SEARCH_ROWS_MIN = 12
 
@@ -43,6 +43,10 @@ export function People() {
   const [query, setQuery] = useState('')
   const { canSend, emails } = useEmails()
   const [sentTo, setSentTo] = useState('')
+  const showLink = (link: LinkToCopy, name: string) => {
+    setSentTo('')
+    open({ sheet: 'link', ...link, name })
+  }
   const { act, problem } = useAction()
   const detailsOf = ({ agent, name, display_name }: AgentView) =>
     [...new Set([name, emails.get(agent)?.email])].filter(text => text && text !== (display_name || name)).join(' · ')
@@ -136,7 +140,7 @@ export function People() {
                               hasFactor={hasFactor(person)}
                               canEmail={canSend && emails.has(person.agent)}
                               onSent={setSentTo}
-                              onLink={link => open({ sheet: 'link', link, name: nameOf(person) })}
+                              onLink={link => showLink(link, nameOf(person))}
                             />
                           </span>
                         )}
@@ -149,13 +153,7 @@ export function People() {
           </>
         )}
       </AsyncContent>
-      {opened?.sheet === 'invite' && (
-        <Invite
-          onClose={() => open(null)}
-          onSent={setSentTo}
-          onLink={(link, name) => open({ sheet: 'link', link, name })}
-        />
-      )}
+      {opened?.sheet === 'invite' && <Invite onClose={() => open(null)} onSent={setSentTo} onLink={showLink} />}
       {opened?.sheet === 'import' && (
         <ImportSheet importer={peopleImporter} teams={desk?.teams ?? []} onClose={() => open(null)} />
       )}

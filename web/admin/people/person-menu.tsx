@@ -6,19 +6,17 @@ import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { link } from '../icons.ts'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { emailLink } from './emails.ts'
+import { emailLink, type LinkHandlers } from './emails.ts'
 import { nameOf } from './people.tsx'
 import { rankOf } from './people-data.ts'
 import { useAuthWords } from './words.ts'
 
-interface Props {
+interface Props extends LinkHandlers {
   person: AgentView
   act: (work: () => Promise<unknown>) => Promise<boolean>
   /** The teammate has an address, and the site can send email. */
   canEmail: boolean
   hasFactor: boolean
-  onLink: (link: string) => void
-  onSent: (address: string) => void
 }
 
 /** The menu of actions for a teammate's account. */
@@ -34,7 +32,7 @@ export function PersonMenu({ person, act, canEmail, hasFactor, onLink, onSent }:
   const canCreateLink = !person.suspended && hasLowerRole
   const createLink = async () => {
     const { link: created } = await site.write<SiteResponse<'MadeLink'>>('POST', `${path}/link`)
-    onLink(created)
+    onLink({ link: created })
   }
   /** These actions interrupt the teammate's work, so they need confirmation. */
   const confirmAndRun = async (title: string, text: string, confirmLabel: string, work: () => Promise<unknown>) => {
@@ -73,7 +71,7 @@ export function PersonMenu({ person, act, canEmail, hasFactor, onLink, onSent }:
           {canCreateLink && canEmail && (
             <MenuItem
               icon={mail}
-              onPick={() => void act(async () => onSent(await emailLink(site, person.agent, t.language)))}
+              onPick={() => void act(() => emailLink(site, person.agent, t.language, { onSent, onLink }))}
             >
               {t('teammate.email_link')}
             </MenuItem>

@@ -1,10 +1,7 @@
 import { useState } from 'preact/hooks'
-import type { SiteResponse } from '../../api/schemas.ts'
 import { pen } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { EmptyState, SectionTitle } from '../components/section.tsx'
-import { Warning } from '../components/warning.tsx'
-import { useResource } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { HoursSheet } from './hours-sheet.tsx'
 import { dayName, fractionOfDay, type Hours, type TimeRange, weekOf } from './rules.ts'
@@ -57,21 +54,8 @@ export function BusinessHoursSection({ hours, save }: Props) {
           </button>
         </EmptyState>
       )}
-      {hours && <EmailWarning />}
       {isOpen && <HoursSheet hours={hours} save={save} onClose={() => setOpen(false)} />}
     </>
-  )
-}
-
-/** Warns if replies are not emailed, because visitors who write outside business hours rarely wait for a reply. */
-function EmailWarning() {
-  const t = useWords()
-  const mail = useResource<SiteResponse<'MailView'>>('mail').value
-  if (!mail || ((mail.can_send || mail.mailbox) && mail.on && mail.missed_after_s > 0)) return null
-  return (
-    <Warning>
-      {t('hours.no_email')} <a href="#mail">{t('hours.set_up_email')}</a>
-    </Warning>
   )
 }
 

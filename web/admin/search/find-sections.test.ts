@@ -19,9 +19,9 @@ it('every page has keywords in English and Chinese', () => {
 })
 
 it.each([
-  ['channels', ['add a mailbox', '添加邮箱', 'WhatsApp', 'WeChat', 'Telegram', 'IMAP', 'mailb', 'ｉｍａｐ']],
+  ['mail', ['add a mailbox', '添加邮箱', 'IMAP', 'mailb', 'ｉｍａｐ', 'inboxes', 'Email notifications', '邮件通知']],
   ['sign-in', ['require a second factor', '要求两步验证', '双重认证', 'SSO', '2FA', '开启2fa', 'password']],
-  ['channels', ['inboxes']],
+  ['channels', ['WhatsApp', 'WeChat', 'Telegram']],
   ['canned', ['saved replies']],
   ['routing', ['office hours', 'timezone', 'round robin', '营业时间']],
   ['automations', ['create a rule', '创建规则']],

@@ -1,8 +1,12 @@
 /** Other words for each section, by section ID, separated by commas. The search uses both languages at once. */
 export const keywordsBySection: Readonly<Record<string, { en: string; zh: string }>> = {
+  mail: {
+    en: 'mailbox, email, IMAP, SMTP, Gmail, Outlook, Microsoft 365, signature, inboxes, shared inbox, quoting, acknowledgment, email notifications, notification, missed replies, sender, transcript, bounce',
+    zh: '邮箱, 邮件, 收信, 邮件签名, 共享收件箱, 引用, 收件确认, 邮件通知, 通知, 错过的回复, 发件人, 留言, 退信',
+  },
   channels: {
-    en: 'mailbox, email, IMAP, SMTP, Gmail, Outlook, Microsoft 365, WhatsApp, WeChat, WeCom, Feishu, Lark, Telegram, channel, signature, inboxes, shared inbox, quoting, acknowledgment',
-    zh: '邮箱, 邮件, 收信, 微信, 公众号, 企业微信, 飞书, 渠道, 邮件签名, 共享收件箱, 引用, 收件确认',
+    en: 'WhatsApp, WeChat, WeCom, Feishu, Lark, Telegram, channel, messaging',
+    zh: '微信, 公众号, 企业微信, 飞书, 渠道, 消息平台',
   },
   appearance: {
     en: 'widget, theme, brand, color, logo, greeting, pre-chat form, help center, live chat',
@@ -10,7 +14,6 @@ export const keywordsBySection: Readonly<Record<string, { en: string; zh: string
   },
   install: { en: 'snippet, script, embed, website, domain, CORS', zh: '代码, 嵌入, 网站, 域名' },
   link: { en: 'QR code, share, URL', zh: '二维码, 分享, 链接' },
-  mail: { en: 'notification, missed replies, sender, transcript, SMTP', zh: '通知, 错过的回复, 发件人, 留言' },
   people: {
     en: 'teammate, agent, user, invite, role, permission, capacity, skill, reset password',
     zh: '成员, 客服, 坐席, 用户, 邀请, 角色, 权限, 技能, 重置密码',

@@ -81,6 +81,7 @@ function revealSetting(label: string) {
       if (Date.now() < deadline) requestAnimationFrame(tryReveal)
       return
     }
+    found.closest('details')?.setAttribute('open', '')
     found.scrollIntoView({ block: 'center' })
     const field = found instanceof HTMLLabelElement ? found.control : null
     const nearby = found

@@ -102,7 +102,8 @@ it('shows how far an import got, and its rejected lines', async () => {
 
 it('search finds and opens every setting by its name', async () => {
   const { page, faults } = await screens.window(WIDE)
-  await screens.show(page, { state: 'people' })
+  // Only a site with a mailbox that can send has a default mailbox to choose.
+  await screens.show(page, { state: 'mail-mailboxes' })
   const missing: string[] = []
   for (const setting of Object.entries(settingsBySection).flatMap(([section, all]) =>
     all.map(each => ({ section, each })),

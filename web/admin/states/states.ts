@@ -20,7 +20,7 @@ export const states: Record<string, State> = {
   'channel-new': { section: 'channels', act: () => press('channels.new') },
   channel: { section: 'channels', act: () => press('action.edit_named', { name: 'shop' }) },
   'mailbox-import': {
-    section: 'channels',
+    section: 'mail',
     prepare(api) {
       const account = savedAccount('help', {
         platform: 'email',
@@ -141,6 +141,26 @@ export const states: Record<string, State> = {
   'api-key': { section: 'api-keys', act: () => press('api_key.new') },
   identity: { section: 'identity' },
   mail: { section: 'mail' },
+  'mail-mailboxes': {
+    section: 'mail',
+    prepare(api) {
+      const accounts = ['care', 'wholesale'].map(name =>
+        savedAccount(name, {
+          platform: 'email',
+          fields: { address: `${name}@pinemoss.example`, smtp_server: 'smtp.pinemoss.example' },
+        }),
+      )
+      api.resources['channel-accounts'] = { accounts: [...accounts, savedAccount('orders', { platform: 'telegram' })] }
+      api.resources.mail = { ...(api.resources.mail as object), mailbox: 'care', built_in: null }
+    },
+  },
+  'mail-first': {
+    section: 'mail',
+    prepare(api) {
+      api.resources['channel-accounts'] = { accounts: [] }
+      api.resources.mail = { ...(api.resources.mail as object), can_send: false, built_in: null }
+    },
+  },
   audit: { section: 'audit', act: () => pause(300) },
   retention: { section: 'retention' },
   visitors: {

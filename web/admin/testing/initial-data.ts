@@ -213,6 +213,7 @@ export const initialData = () => ({
     base_url: 'https://chat.pinemoss.example',
     language: 'en',
     can_send: true,
+    built_in: 'desk@pinemoss.example',
   },
   'mail/queue': {
     emails: [

@@ -16,6 +16,7 @@ export interface components {
         } | {
             readonly close: string;
         };
+        readonly AddressOrigin: "site" | "sender" | "teammate" | "confirmed" | "typed";
         readonly AgentCount: {
             readonly agent: string;
             readonly open: number;
@@ -846,6 +847,17 @@ export interface components {
             readonly user?: string | null;
             readonly visitor: string;
         };
+        readonly CustomerAddress: {
+            readonly address: string;
+            readonly at_ms?: number | null;
+            readonly attribute?: string | null;
+            readonly links: boolean;
+            readonly origin: components["schemas"]["AddressOrigin"];
+            readonly receives_email: boolean;
+            readonly session: string;
+            readonly unsubscribed: boolean;
+            readonly verified: boolean;
+        };
         readonly CustomerBody: {
             readonly attributes?: components["schemas"]["CustomerBody_attributes"];
             readonly email?: string | null;
@@ -864,6 +876,7 @@ export interface components {
             readonly customers: readonly components["schemas"]["NewCustomer"][];
         };
         readonly CustomerProfile: {
+            readonly addresses: readonly components["schemas"]["CustomerAddress"][];
             readonly customer: components["schemas"]["Customer"];
             readonly erasing: boolean;
             readonly identities: readonly components["schemas"]["CustomerIdentity"][];
@@ -960,6 +973,7 @@ export interface components {
         };
         readonly EmailAudience: {
             readonly cc: readonly string[];
+            readonly new?: readonly string[];
             readonly offered: readonly string[];
             readonly to: readonly string[];
         };
@@ -971,11 +985,13 @@ export interface components {
             readonly from?: components["schemas"]["EmailAddressView"] | null;
             readonly has_signature: boolean;
             readonly html_url?: string | null;
+            readonly is_new_author?: boolean;
             readonly last?: number | null;
             readonly message_id: string;
             readonly of?: number | null;
             readonly original_urls: readonly string[];
             readonly preview: string;
+            readonly received_ms?: number;
             readonly references: readonly string[];
             readonly reply?: components["schemas"]["EmailAudience"] | null;
             readonly reply_to: readonly components["schemas"]["EmailAddressView"][];
@@ -992,7 +1008,7 @@ export interface components {
         };
         readonly EmailRecipients_bcc: readonly string[];
         readonly EmailRecipients_cc: readonly string[];
-        readonly EmailThreadView: {
+        readonly EmailThreadView: components["schemas"]["ThreadPeople"] & {
             readonly always_allowed: boolean;
             readonly cc: readonly string[];
             readonly former_addresses?: readonly string[];
@@ -1104,20 +1120,28 @@ export interface components {
             readonly wrapped?: components["schemas"]["Binary"];
         };
         readonly EraseBody: {
+            readonly scope?: components["schemas"]["ErasureScope"] | null;
             readonly visitors: readonly string[];
         };
         readonly Erased: {
             readonly erased: readonly string[];
+            readonly erasing: readonly string[];
+            readonly finished: boolean;
             readonly unknown: readonly string[];
             readonly warning?: string;
         };
         readonly ErasurePreview: {
+            readonly archived_threads: readonly string[];
             readonly conversations: number;
+            readonly erasing: boolean;
+            readonly linked: readonly string[];
             readonly may_remain_in_other_threads: boolean;
             readonly merged_from_others: number;
             readonly open: number;
+            readonly other_threads: readonly string[];
             readonly sessions: readonly string[];
         };
+        readonly ErasureScope: "visitor" | "customer";
         readonly Estimate: {
             readonly approximate: boolean;
             readonly count: number;
@@ -1615,6 +1639,8 @@ export interface components {
             readonly threads: boolean;
         };
         readonly MailedLink: {
+            readonly link?: string | null;
+            readonly not_emailed?: string | null;
             readonly to: string;
             readonly until_ms: number;
         };
@@ -1623,6 +1649,7 @@ export interface components {
         };
         readonly MailView: {
             readonly base_url: string;
+            readonly built_in?: string | null;
             readonly can_send: boolean;
             readonly form_after_s: number;
             readonly forms_to: string;
@@ -1673,6 +1700,15 @@ export interface components {
             readonly partial: boolean;
             readonly source: string;
             readonly state: string;
+        };
+        readonly MovedEmailView: {
+            readonly last: number;
+            readonly of: number;
+            readonly session: string;
+        };
+        readonly MovedTicket: {
+            readonly number?: number | null;
+            readonly session: string;
         };
         readonly NamedEntry: {
             readonly actions?: readonly components["schemas"]["EntryAction"][];
@@ -2588,6 +2624,11 @@ export interface components {
             readonly sent: boolean;
             readonly why?: string | null;
         };
+        readonly ThreadPeople: {
+            readonly linked_addresses?: readonly string[];
+            readonly moved?: readonly components["schemas"]["MovedEmailView"][];
+            readonly offered_customer?: string | null;
+        };
         readonly TicketBody: {
             readonly ticket: string;
         };
@@ -2629,6 +2670,7 @@ export interface components {
             readonly merge_target?: string | null;
             readonly number?: number | null;
             readonly priority: components["schemas"]["TicketPriority"];
+            readonly received_ms?: number;
             readonly resolved_by?: string | null;
             readonly session: string;
             readonly side?: boolean;
@@ -2647,6 +2689,7 @@ export interface components {
             readonly at_ms: number;
             readonly channel: components["schemas"]["ChannelName"];
             readonly conversations: number;
+            readonly is_foreign?: boolean;
             readonly session: string;
             readonly state: components["schemas"]["SessionState"];
         };
@@ -2676,6 +2719,7 @@ export interface components {
             readonly whole?: boolean;
         };
         readonly TranscriptStatus: {
+            readonly can_change_email: boolean;
             readonly can_email: boolean;
             readonly email?: string | null;
         };

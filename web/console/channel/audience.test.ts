@@ -143,3 +143,20 @@ it('forgets the chosen recipients of an empty draft after leaving or a reload', 
     drafts.stop()
   }
 })
+
+it("counts a linked address as the customer's, unless its email failed DMARC", () => {
+  const omitsCustomer = (verification: string) => {
+    const all = emails.map(email => ({ ...email, author: 'fitter', verification }))
+    const reply = replyOf({ thread: { ...thread, linked_addresses: ['fitter'] }, emails: all }, 0) as Reply
+    return hintsOf(reply, { ...fitter, bcc: [], subject: '', signature: true }, undefined).omitsCustomer
+  }
+  expect(['passed', 'unknown', 'failed'].map(omitsCustomer)).toEqual([false, false, true])
+})
+
+it('highlights the new addresses of a reply while they are among its recipients', () => {
+  const email = { ...headers, of: 1, last: 1, reply: { ...both, offered: [], new: ['fitter'] } }
+  const reply = replyOf({ thread, emails: [email] }, 0) as Reply
+  const added = (cc: string[]) =>
+    hintsOf(reply, { ...both, cc, bcc: [], subject: '', signature: true }, undefined).added
+  expect([added(['fitter', 'kim']), added([])]).toEqual([['fitter'], []])
+})

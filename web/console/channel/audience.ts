@@ -3,11 +3,16 @@ import { findLast } from '../../ui/list.ts'
 import type { Draft } from '../desk/drafts.ts'
 import { type Audience, type Envelope, hasRecipient, RECIPIENT_FIELDS } from '../desk/envelope.ts'
 import type { Ticket } from '../desk/tickets.ts'
+import { customerAddresses } from '../email-cards/customer-addresses.ts'
 import type { ThreadEmails } from './email-drafts.ts'
 
 export interface Reply {
   audience: Audience
   customer: Audience
+  /** Each of these reaches the customer. */
+  customerAddresses: readonly string[]
+  /** Those of `audience` who were on no earlier email. */
+  added: readonly string[]
   offered: readonly string[]
   subject: string
 }
@@ -18,10 +23,18 @@ export function replyOf({ thread, emails, customer_since = 0 }: ThreadEmails, qu
   const chosen = emails.find(({ of, last }) => of && of <= quoted && quoted <= (last ?? of))
   // Emails from before a change of customer would address the earlier one.
   const current = emails.filter(({ reply, of }) => reply && (of ?? 0) > customer_since)
-  const reply = (chosen ?? findLast(current, email => !isColleaguesForward(email, thread.to)))?.reply
+  const answered = chosen ?? findLast(current, email => !isColleaguesForward(email, customerAddresses(thread)))
+  const reply = answered?.reply
   const customer = { to: [thread.to], cc: thread.cc }
   const { to, cc } = reply ?? customer
-  return { audience: { to, cc }, customer, offered: reply?.offered ?? [], subject: (chosen ?? thread).subject }
+  return {
+    audience: { to, cc },
+    customer,
+    customerAddresses: customerAddresses(thread, answered),
+    added: reply?.new ?? [],
+    offered: reply?.offered ?? [],
+    subject: (chosen ?? thread).subject,
+  }
 }
 
 /** The recipients of a draft that was started before the customer's address changed. Null for any other draft. */
@@ -39,10 +52,13 @@ export function readdress({ thread }: ThreadEmails, { audience, envelope }: Pick
 }
 
 /** Whether staff sent it from a mail program without the customer. Everdesk's own emails have no `message_id`. */
-function isColleaguesForward({ message_id, author, reply }: ThreadEmails['emails'][number], customer: string): boolean {
+function isColleaguesForward(
+  { message_id, author, reply }: ThreadEmails['emails'][number],
+  customer: string[],
+): boolean {
   const audience = [...(reply?.to ?? []), ...(reply?.cc ?? [])]
   // A reply to an incoming email goes to its author.
-  return Boolean(message_id) && !audience.includes(author) && !audience.includes(customer)
+  return Boolean(message_id) && ![author, ...customer].some(address => audience.includes(address))
 }
 
 export type Hints = ReturnType<typeof hintsOf>
@@ -59,7 +75,8 @@ export function hintsOf(
   return {
     isOutdated: kept !== undefined && differs(kept) && differs(shown),
     isSide: side,
-    omitsCustomer: !side && reply.customer.to.some(isMissing),
+    omitsCustomer: !side && reply.customerAddresses.every(isMissing),
+    added: reply.added.filter(address => !isMissing(address)),
     awaiting: awaiting.filter(isMissing),
     offered: reply.offered.filter(address => isMissing(address) && !awaiting.includes(address)),
   }
@@ -106,11 +123,11 @@ export function quotationOf({ thread, emails }: ThreadEmails, seq: number, shown
 
 /** Like the node, gives the customer of a merged thread their own subject, and not that of the other customer. */
 export function subjectOf(
-  { subject, customer }: Reply,
+  { subject, customerAddresses }: Reply,
   shown: Omit<Envelope, 'subject' | 'signature'>,
   sources: readonly { address: string; subject?: string | null | undefined }[],
 ): string {
-  if (hasRecipient(shown, customer.to[0])) return subject
+  if (customerAddresses.some(address => hasRecipient(shown, address))) return subject
   return sources.find(({ address }) => address === shown.to[0])?.subject ?? subject
 }
 

@@ -7,6 +7,7 @@ import { RECIPIENT_FIELDS } from '../desk/envelope.ts'
 import type { MessageItem } from '../desk/timeline.ts'
 import type { Email } from '../email-cards/emails.ts'
 import { useDesk } from '../use-screen.ts'
+import { bounceOf } from './bounce.ts'
 import { EditButton } from './edit-button.tsx'
 import { windowState } from './limits.ts'
 import { QueuedEmail } from './queued-email.tsx'
@@ -69,15 +70,24 @@ function Failure({ item, conversation, link, email, canEdit }: DeliveryStateProp
   // Only an email from a mail program has a Message-ID of its own, and only that program can send it again.
   const isFromMailProgram = item.from === 'system' && !!email?.message_id
   const canResend = isOpen && seq !== null && me.role !== 'viewer' && !isFromMailProgram
-  const address = RECIPIENT_FIELDS.flatMap(field => email?.[field] ?? [])
-    .map(each => each.address)
-    .join(', ')
+  const bounce = bounceOf(item)
+  const address =
+    bounce?.recipients ??
+    RECIPIENT_FIELDS.flatMap(field => email?.[field] ?? [])
+      .map(each => each.address)
+      .join(', ')
   return (
     <p class="meta has-error undelivered">
-      <span title={outbound?.detail}>
-        <b>{t('delivery.failed')}</b> {t(isBadAddress ? 'delivery.unreachable_email' : `delivery.${reason}`)}{' '}
-        {['other', 'unreachable'].includes(reason) && outbound?.detail && <span lang="en">({outbound.detail})</span>}
-      </span>
+      {bounce ? (
+        <span>
+          <b>{t('delivery.failed_for', { address })}</b> {bounce.cause && <span lang="en">({bounce.cause})</span>}
+        </span>
+      ) : (
+        <span title={outbound?.detail}>
+          <b>{t('delivery.failed')}</b> {t(isBadAddress ? 'delivery.unreachable_email' : `delivery.${reason}`)}{' '}
+          {['other', 'unreachable'].includes(reason) && outbound?.detail && <span lang="en">({outbound.detail})</span>}
+        </span>
+      )}
       {isRefused && <span role="alert">{t('delivery.resend_failed')}</span>}
       {canResend && (
         <button type="button" onClick={() => void conversation.resend(seq).catch(() => setRefused(true))}>

@@ -1,5 +1,4 @@
 // Turns messages into a draft: an email that is undone or has failed. It also updates a draft's recipients.
-import type { SiteSchema } from '../../api/schemas.ts'
 import { ApiError } from '../../protocol/api.ts'
 import type { FileInfo } from '../../protocol/state.ts'
 import { findLast } from '../../ui/list.ts'
@@ -30,7 +29,8 @@ export interface ThreadEmails {
     bcc: Addresses
     has_signature: boolean
     message_id?: string
-    reply?: SiteSchema<'EmailAudience'> | null
+    verification?: string
+    reply?: (Audience & { offered: readonly string[]; new?: readonly string[] }) | null
   }[]
   thread: {
     subject: string
@@ -39,6 +39,7 @@ export interface ThreadEmails {
     signature: string | null
     quoting: boolean
     former_addresses?: readonly string[]
+    linked_addresses?: readonly string[]
   } | null
   customer_since?: number
 }

@@ -83,6 +83,8 @@ export function EmailFields({ conversation, composer, name, statusSlot, onType }
     drafts.setEnvelope(session, moved.envelope)
   })
   useLayoutEffect(() => composer.setEmailDefaults(defaults), [JSON.stringify(defaults)])
+  const customer = reply?.customerAddresses ?? []
+  useLayoutEffect(() => composer.setCustomerAddresses(customer), [customer.join()])
   usePastedScreenshots(conversation, composer)
   if (!loaded || !reply || !defaults) return null
   const envelope = { ...defaults, ...draft.envelope }
@@ -114,6 +116,7 @@ export function EmailFields({ conversation, composer, name, statusSlot, onType }
           key={field}
           label={t(`email.${field}`)}
           addresses={envelope[field]}
+          highlighted={hints.added}
           adders={composer.addressAdders}
           onChange={addresses => change({ [field]: addresses })}
         />
@@ -232,7 +235,7 @@ export function EmailFields({ conversation, composer, name, statusSlot, onType }
         )}
         {arrived && (
           <p class="envelope-notice" role="alert">
-            <span>{t('email.wrote_again', { name: author && author !== loaded.thread?.to ? author : name })}</span>
+            <span>{t('email.wrote_again', { name: author && !customer.includes(author) ? author : name })}</span>
             <button type="button" class="envelope-action" onClick={() => screen.select(session, arrived.seq)}>
               {t('email.show_email')}
             </button>
@@ -248,6 +251,12 @@ export function EmailFields({ conversation, composer, name, statusSlot, onType }
           <p class="envelope-notice">
             <span>{t(`email.${notice.kind}`, { address: notice.address })}</span>
             {offer(t(NOTICE_ACTIONS[notice.kind]), notice.fix)}
+          </p>
+        )}
+        {hints.added.length > 0 && !problem && !isOpen && (
+          <p class="envelope-hint">
+            <span class="tag warn">{t('email.new_tag')}</span>{' '}
+            {t('email.new_recipients', { address: hints.added.join(', ') })}
           </p>
         )}
         {hasLinks && !problem && <p class="envelope-hint">{t('email.as_links')}</p>}

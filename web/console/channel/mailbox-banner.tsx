@@ -28,7 +28,7 @@ function Banner({ mailbox, what, causes }: { mailbox: string } & NonNullable<Ret
         ))}
       </p>
       {isAdmin(me.role) && (
-        <a class="btn small" href={`../admin/${location.search}#channels`}>
+        <a class="btn small" href={`../admin/${location.search}#mail`}>
           {t('mailbox.fix')}
         </a>
       )}

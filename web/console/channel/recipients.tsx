@@ -9,13 +9,15 @@ import { useChannelWords } from './words.ts'
 interface RecipientsProps {
   label: string
   addresses: readonly string[]
+  /** The addresses that are new to the thread. */
+  highlighted?: readonly string[]
   onChange: (addresses: readonly string[]) => void
   /** Gets a function that adds what was typed, because Safari keeps the focus here when a button is tapped. */
   adders: Set<() => void>
 }
 
 /** A list of addresses as chips. Enter, a comma, leaving the field or sending adds what was typed. */
-export function Recipients({ label, addresses, onChange, adders }: RecipientsProps) {
+export function Recipients({ label, addresses, highlighted, onChange, adders }: RecipientsProps) {
   const t = useChannelWords()
   const id = useId()
   const field = useRef<HTMLInputElement>(null)
@@ -37,6 +39,7 @@ export function Recipients({ label, addresses, onChange, adders }: RecipientsPro
         return (
           <span key={address} class={`recipient ${isInvalid ? 'is-invalid' : ''}`}>
             <bdi>{address}</bdi>
+            {highlighted?.includes(address) && <small>{t('email.new_tag')}</small>}
             {isInvalid && <small title={t('email.invalid_tag_hint')}>{t('email.invalid_tag')}</small>}
             <button
               type="button"

@@ -1,13 +1,13 @@
 import { sparkle } from '../../ui/console-icons.ts'
-import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { MenuItem, MenuRoot } from '../../ui/menu.tsx'
 import { useScreen } from '../use-screen.ts'
 import { ASSIST_TASKS, type AssistTask, assistIcon } from './assist-tasks.ts'
+import { usePartWords } from './part-words.ts'
 import type { ComposerAssist } from './use-composer-assist.ts'
 
 export function AssistMenu({ assist }: { assist: ComposerAssist }) {
-  const t = useWords()
+  const t = usePartWords()
   const screen = useScreen()
   if (!ASSIST_TASKS.some(assist.can)) return null
   const labelOf = (task: AssistTask) => {
@@ -45,7 +45,7 @@ export function AssistMenu({ assist }: { assist: ComposerAssist }) {
 
 /** Shows the text as it streams in. Screen readers announce only that assist is writing. */
 export function AssistPreview({ text, onCancel }: { text: string; onCancel: () => void }) {
-  const t = useWords()
+  const t = usePartWords()
   return (
     <div class="assist-preview">
       <p class="suggested-title">
@@ -66,7 +66,7 @@ export function AssistPreview({ text, onCancel }: { text: string; onCancel: () =
 }
 
 export function AssistError({ detail }: { detail: string }) {
-  const t = useWords()
+  const t = usePartWords()
   return (
     <p class="hint error assist-error" role="alert">
       {t(detail ? 'assist.failed_because' : 'assist.failed')} <span lang="en">{detail}</span>

@@ -30,7 +30,6 @@ import {
   EmailFields,
   EmojiPicker,
   MergedReply,
-  MissedReplyWarning,
   ReplacementBar,
   ReplyWindow,
   SuggestedReplyList,
@@ -113,7 +112,8 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
     isEmail &&
     composer.canAnswer &&
     !isBlocked &&
-    (screen.desk.tickets.get(state.session)?.side || hasRecipient(composer.envelope, link?.address))
+    (screen.desk.tickets.get(state.session)?.side ||
+      [link?.address, ...composer.customerAddresses].some(address => hasRecipient(composer.envelope, address)))
   useComposerFocus(composer, assist, field)
 
   useLayoutEffect(() => autosize(field.current), [text, composer.field, wasFocused])
@@ -395,7 +395,6 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
           hasFields={isEmail && composer.hasEmailFields}
         />
       )}
-      {!link && !isNote && state.view && <MissedReplyWarning state={state} view={state.view} />}
       <div
         ref={frame}
         class={isEmailThread ? `email-composer ${isNote ? 'private' : ''} ${isIdle ? 'is-idle' : ''}` : 'chat-composer'}

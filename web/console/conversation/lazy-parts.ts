@@ -5,6 +5,7 @@ import { loadPinyin } from './suggest.ts'
 export const EmojiPicker = lazy(() => import('../../ui/emoji-picker.tsx').then(file => file.EmojiPicker))
 export const CannedDialog = lazy(() => import('./canned-dialog.tsx').then(file => file.CannedDialog))
 export const NoteForm = lazy(() => import('./note-form.tsx').then(file => file.NoteForm))
+export const ReplyEmail = lazy(() => import('../reply-email/reply-email.tsx').then(file => file.ReplyEmail))
 export const SlaTag = lazy(() => import('./sla-tag.tsx').then(file => file.SlaTag))
 export const SuggestionList = lazy(() => import('./suggestion-list.tsx').then(file => file.SuggestionList))
 
@@ -23,7 +24,6 @@ const channelParts = () => import('../channel/parts.ts')
 export const DeliveryState = lazy(() => channelParts().then(file => file.DeliveryState))
 export const EmailFields = lazy(() => channelParts().then(file => file.EmailFields))
 export const FollowSignIn = lazy(() => channelParts().then(file => file.FollowSignIn))
-export const MissedReplyWarning = lazy(() => channelParts().then(file => file.MissedReplyWarning))
 export const ReplyWindow = lazy(() => channelParts().then(file => file.ReplyWindow))
 export const SideComposer = lazy(() => channelParts().then(file => file.SideComposer))
 
@@ -47,7 +47,15 @@ export function usePreload(): void {
   useEffect(() => {
     for (const part of [EmojiPicker, CannedDialog, NoteForm, SlaTag, Translation, DeliveryState, ReplyWindow])
       void part.preload()
-    for (const part of [EmailCard, EmailFields, TicketFacts, HandoffCard, SuggestedReplyList, SuggestionList])
+    for (const part of [
+      EmailCard,
+      EmailFields,
+      TicketFacts,
+      HandoffCard,
+      SuggestedReplyList,
+      SuggestionList,
+      ReplyEmail,
+    ])
       void part.preload()
     loadPinyin().catch(() => {})
   }, [])

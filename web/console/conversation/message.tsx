@@ -22,7 +22,7 @@ import { authorOf, type Email } from '../email-cards/emails.ts'
 import { formatFutureTime } from '../format-time.ts'
 import { useScreen } from '../use-screen.ts'
 import { BotFooter } from './bot-footer.tsx'
-import { DeliveryState, Translation, TrimmedContent } from './lazy-parts.ts'
+import { DeliveryState, ReplyEmail, Translation, TrimmedContent } from './lazy-parts.ts'
 import { Note } from './note.tsx'
 
 export interface MessageProps {
@@ -102,6 +102,9 @@ export const Message = memo((props: MessageProps) => {
       <Reactions item={item} conversation={props.conversation} canWrite={props.canWrite && !props.link} />
       {props.isUnencrypted && <p class="meta">{t('e2e.plain')}</p>}
       <MessageFooter {...props} name={name} at={at} />
+      {!props.link && !item.isRecalled && (item.emailed || item.isUnread) && (
+        <ReplyEmail item={item} conversation={props.conversation} visitor={props.visitor} />
+      )}
       {item.outbound && (
         <DeliveryState
           item={item}

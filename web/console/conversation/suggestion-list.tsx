@@ -1,12 +1,12 @@
 import { useLayoutEffect } from 'preact/hooks'
 import type { MacroView } from '../../api/types.ts'
-import { useWords } from '../../ui/console-words.ts'
 import { Highlight } from '../../ui/highlight.tsx'
 import { KeyboardHints } from '../../ui/keyboard-hints.tsx'
 import { toPlainText } from '../../ui/markdown-parser.ts'
 import { personName } from '../../ui/names.ts'
 import { AgentAvatar } from '../agent-avatar.tsx'
 import { useDesk } from '../use-screen.ts'
+import { usePartWords } from './part-words.ts'
 import type { Suggestion } from './suggest.ts'
 import type { Suggestions } from './use-suggestions.ts'
 import { findUnfilled } from './variables.ts'
@@ -22,7 +22,7 @@ export function SuggestionList({
   suggestions: Suggestions
   onPick: (choice: Suggestion) => void
 }) {
-  const t = useWords()
+  const t = usePartWords()
   const { site } = useDesk()
   useLayoutEffect(() => {
     document.getElementById(`suggestion-${suggestions.at}`)?.scrollIntoView({ block: 'nearest' })
@@ -98,7 +98,7 @@ function CannedText({ text }: { text: string }) {
 
 /** Lists every step on its own line, because a macro runs without confirmation. */
 function MacroSteps({ macro }: { macro: MacroView }) {
-  const t = useWords()
+  const t = usePartWords()
   const { site, people } = useDesk()
   const describe = ([kind, value]: [string, unknown]) => {
     const step = STEPS.find(each => each === kind)

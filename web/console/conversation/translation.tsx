@@ -1,11 +1,11 @@
 import { useEffect } from 'preact/hooks'
-import { useWords } from '../../ui/console-words.ts'
 import { useAssistCall } from '../use-assist.ts'
 import { AssistError } from './assist-menu.tsx'
+import { usePartWords } from './part-words.ts'
 
 /** A visitor's message in the agent's language. It is not stored. */
 export function Translation({ session, text, onClose }: { session: string; text: string; onClose: () => void }) {
-  const t = useWords()
+  const t = usePartWords()
   const { call, start } = useAssistCall(session)
   useEffect(() => void start({ task: 'translate', text, language: t.language }), [text])
   const isRunning = !call || call.status === 'running'

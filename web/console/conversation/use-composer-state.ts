@@ -41,6 +41,7 @@ export function useComposerState(conversation: Conversation) {
   const [problem, setProblem] = useState<ConsoleKey | null>(null)
   // Undefined while they load, and null if the mailbox was deleted.
   const [emailDefaults, setEmailDefaults] = useState<Envelope | null>()
+  const [customerAddresses, setCustomerAddresses] = useState<readonly string[]>([])
   const [addressAdders] = useState(() => new Set<() => void>())
   const [teammateReply, setTeammateReply] = useState<MessageItem>()
   const [newEmail, setNewEmail] = useState<MessageItem>()
@@ -190,6 +191,9 @@ export function useComposerState(conversation: Conversation) {
     addTypedAddresses,
     hasEmailFields: emailDefaults !== null,
     setEmailDefaults,
+    /** The customer's addresses on an email thread, including linked ones. */
+    customerAddresses,
+    setCustomerAddresses,
     /** True for a reply or an edit in a conversation that is not this agent's. The text is kept but not sent. */
     isBlocked: field === 'edit' ? !conversation.isMine : field === 'reply' && !canReply,
     uploads: field === 'edit' ? [] : conversation.state.uploads[field],

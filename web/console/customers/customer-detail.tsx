@@ -1,21 +1,22 @@
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import { Icon } from '../../ui/icon.tsx'
 import { back } from '../../ui/icons.ts'
 import { visitorName } from '../../ui/names.ts'
 import { useStore } from '../../ui/store.ts'
 import { nameOf } from '../desk/inbox-row.ts'
-import { isAdmin, isSupervisor } from '../permissions.ts'
+import { isAdmin } from '../permissions.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { Details } from '../visitor/details.tsx'
 import { Profile, type ProfileView } from '../visitor/profile.tsx'
 import { useCustomer } from '../visitor/use-customer.ts'
 import { usePresence } from '../visitor/use-presence.ts'
+import { Addresses } from './addresses.tsx'
 import { ConversationHistory } from './conversation-history.tsx'
 import { type Customer, type CustomerProfile, customerName } from './customer.ts'
 import { CustomerTimeline } from './customer-timeline.tsx'
 import { EmailDialog, useMailboxes } from './email-dialog.tsx'
 import { Identities } from './identities.tsx'
-import { CandidatePicker, MergeDialog } from './merge-dialog.tsx'
+import { MergeDialog } from './merge-dialog.tsx'
 import { PersonalData } from './personal-data.tsx'
 import { usePerson } from './use-person.ts'
 import { useCustomerWords } from './words.ts'
@@ -42,9 +43,13 @@ export function CustomerDetail({ session, onSelect, onErased, onOpenConversation
     // The cached conversation may be stale.
     if (state.view) void conversation.refresh()
   }, [conversation])
+  const shown = useRef<string | null>(null)
+  if (profile?.customer.session === session) shown.current = session
   useEffect(() => {
+    if (root === session) return
     // Replaces the history entry, so that Back does not return to a page that redirects.
-    if (root !== session) location.replace(`#customers/${root}`)
+    location.replace(`#customers/${root}`)
+    if (shown.current === session) history.replaceState({ mergedCustomer: session }, '')
   }, [root])
   const ownName = view ? visitorName({ session, name: nameOf(view) }, session, t) : t('inbox.customers')
   const name = profile ? customerName(profile.customer, t) : ownName
@@ -76,11 +81,14 @@ export function CustomerDetail({ session, onSelect, onErased, onOpenConversation
       {view && (
         <div class="customer">
           <Panel view={view} profile={profile} name={name} onChanged={reload} onErased={onErased} />
-          <section class="customer-history" aria-label={t('inbox.list')}>
-            <h2>{t('inbox.list')}</h2>
-            {timeline && <CustomerTimeline timeline={timeline} merged={view.merged ?? []} onMore={loadMore} />}
-            {!timeline && hasFailed && <ConversationHistory session={session} />}
-          </section>
+          <div class="customer-main">
+            {profile && <Addresses profile={profile} onChanged={reload} />}
+            <section class="customer-history" aria-label={t('inbox.list')}>
+              <h2>{t('inbox.list')}</h2>
+              {timeline && <CustomerTimeline timeline={timeline} merged={view.merged ?? []} onMore={loadMore} />}
+              {!timeline && hasFailed && <ConversationHistory session={session} />}
+            </section>
+          </div>
         </div>
       )}
     </div>
@@ -137,22 +145,27 @@ interface PanelProps {
 function Panel({ view, profile, name, onChanged, onErased }: PanelProps) {
   const t = useCustomerWords()
   const { desk } = useScreen()
-  const { role } = useDesk().me
+  const { me, attributes } = useDesk()
   const { session } = view
   const conversation = desk.conversation(session)
   const online = usePresence(session) ?? null
   const [customer, setCustomer] = useCustomer(view, profile?.identities.length)
-  const [dialog, setDialog] = useState<'merge' | 'link' | null>(null)
-  const close = () => {
-    setDialog(null)
-    onChanged()
+  const [merging, setMerging] = useState<{ other?: Customer } | null>(null)
+  // The other identities fill the gaps. Further addresses have their own section.
+  const isListed = (key: string) =>
+    /^email_\d+$/.test(key) &&
+    profile?.addresses.some(({ attribute }) => attribute === key) &&
+    !attributes.some(defined => defined.name === key)
+  const values = Object.entries({ ...profile?.customer.attributes, ...view.attributes.visitor })
+  const visitor = Object.fromEntries(values.filter(([key]) => !isListed(key)))
+  const onUnlinked = () => {
+    // If a merge has moved this page to another customer, it returns to the one whose page it was.
+    const earlier: string | undefined = history.state?.mergedCustomer
+    if (earlier) location.replace(`#customers/${earlier}`)
+    else onChanged()
   }
-  const link = (other: Customer) =>
-    desk.api.write('PUT', `customers/${other.session}/parent`, { parent: session }).then(close)
-  // The other identities fill the gaps.
-  const visitor = { ...profile?.customer.attributes, ...view.attributes.visitor }
   const mergeButton = (
-    <button type="button" class="btn small" onClick={() => setDialog('merge')}>
+    <button type="button" class="btn small" onClick={() => setMerging({})}>
       {t('merge.submit')}
     </button>
   )
@@ -163,17 +176,23 @@ function Panel({ view, profile, name, onChanged, onErased }: PanelProps) {
         isOnline={online !== null}
         customer={customer}
         onChanged={setCustomer}
-        actions={isSupervisor(role) && mergeButton}
+        actions={profile && me.role !== 'viewer' && mergeButton}
       />
-      {profile && <Identities profile={profile} onChanged={onChanged} onFind={() => setDialog('link')} />}
+      {profile && <Identities profile={profile} onUnlinked={onUnlinked} onMerge={other => setMerging({ other })} />}
       <Details
         view={{ ...view, attributes: { ...view.attributes, visitor } }}
         online={online}
         conversation={conversation}
       />
-      {isAdmin(role) && <PersonalData session={session} name={name} onErased={onErased} />}
-      {dialog === 'merge' && <MergeDialog session={session} onClose={close} />}
-      {dialog === 'link' && <CandidatePicker label="identity.search" session={session} onPick={link} onClose={close} />}
+      {isAdmin(me.role) && <PersonalData session={session} name={name} onErased={onErased} />}
+      {profile && merging && (
+        <MergeDialog
+          customer={profile.customer}
+          other={merging.other}
+          onMerged={onChanged}
+          onClose={() => setMerging(null)}
+        />
+      )}
     </div>
   )
 }

@@ -17,11 +17,12 @@ export function CustomerTimeline({ timeline: { sessions, next }, merged, onMore 
   if (sessions.length === 0) return <p class="muted">{t('customers.no_conversations')}</p>
   return (
     <>
-      {sessions.map(({ session, channel, ticket }) => {
+      {sessions.map(({ session, channel, ticket, is_foreign }) => {
         const parts = [
           channelName(channel, t),
           ticket?.number && `#${ticket.number}`,
           sanitizeName(ticket?.subject ?? ''),
+          is_foreign && t('customers.foreign'),
           merged.includes(session) && t('customers.merged'),
         ]
         return <ConversationHistory key={session} session={session} title={parts.filter(Boolean).join(' · ')} />

@@ -14,6 +14,10 @@ const QUERY_BYTES_MAX = 128
 export const customerName = ({ session, name, email, phone, user }: Customer, t: ConsoleTranslator) =>
   visitorName({ session, name: name ?? email ?? phone ?? user }, session, t)
 
+/** Links the customer of `session` to the customer of `parent`. Unlinking undoes it. */
+export const mergeCustomers = (api: Pick<SiteApi, 'write'>, session: string, parent: string) =>
+  api.write('PUT', `customers/${session}/parent`, { parent })
+
 /** The site's own visitor attributes. It skips `phone`, which older sites defined before it was built in. */
 export async function fetchAttributes(api: Pick<SiteApi, 'get'>): Promise<AttributeView[]> {
   const { attributes } = await api.get<{ attributes: AttributeView[] }>('attributes')

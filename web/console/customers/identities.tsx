@@ -1,41 +1,41 @@
 import type { ComponentChildren } from 'preact'
-import { useRef } from 'preact/hooks'
+import { useRef, useState } from 'preact/hooks'
 import { sanitizeName } from '../../ui/text.ts'
 import { channelName } from '../list/chips.ts'
-import { useScreen } from '../use-screen.ts'
-import { ProblemAlert } from '../visitor/form-dialog.tsx'
-import { useIsSupervisor } from '../visitor/profile.tsx'
+import { useDesk, useScreen } from '../use-screen.ts'
+import { FormDialog, ProblemAlert } from '../visitor/form-dialog.tsx'
 import { useAction } from '../visitor/use-action.ts'
 import { type Customer, type CustomerProfile, customerName } from './customer.ts'
 import { useCustomerWords } from './words.ts'
 
 interface Props {
   profile: CustomerProfile
-  onChanged(): void
-  /** Opens the search for another customer to link. */
-  onFind(): void
+  onUnlinked(): void
+  /** Opens the dialog that merges this customer with a suggested one. */
+  onMerge(other: Customer): void
 }
 
 /** The sessions that make up a customer, and other customers who may be the same person. */
-export function Identities({ profile: { customer, identities, suggestions }, onChanged, onFind }: Props) {
+export function Identities({ profile: { customer, identities, suggestions }, onUnlinked, onMerge }: Props) {
   const t = useCustomerWords()
-  const { api } = useScreen().desk
-  const canLink = useIsSupervisor()
+  const { desk } = useScreen()
+  const canLink = useDesk().me.role !== 'viewer'
   const { run, problem } = useAction()
+  const [signIn, confirmSignIn] = useState<Customer | null>(null)
   const heading = useRef<HTMLHeadingElement>(null)
-  const button = (action: 'link' | 'unlink', other: Customer) => {
-    const write = async () => {
-      const path = `customers/${other.session}/parent`
-      await (action === 'link' ? api.write('PUT', path, { parent: customer.session }) : api.write('DELETE', path))
-      // The button is about to disappear.
-      heading.current?.focus()
-      onChanged()
-    }
+  const unlink = async ({ session }: Customer) => {
+    await desk.api.write('DELETE', `customers/${session}/parent`)
+    await Promise.all([session, customer.session].map(each => desk.conversation(each).refresh()))
+    // The button is about to disappear.
+    heading.current?.focus()
+    onUnlinked()
+  }
+  const button = (action: 'link' | 'unlink', other: Customer, onClick: () => void) => {
     const label = t(`identity.${action}_name`, { name: customerName(other, t) })
     return (
       canLink && (
-        <button type="button" class="btn small" aria-label={label} onClick={() => void run(write)}>
-          {t(`identity.${action}`)}
+        <button type="button" class="btn small" aria-label={label} onClick={onClick}>
+          {t(action === 'link' ? 'merge.submit' : 'identity.unlink')}
         </button>
       )
     )
@@ -44,11 +44,6 @@ export function Identities({ profile: { customer, identities, suggestions }, onC
     <section class="identities" aria-label={t('identity.title')}>
       <h3 ref={heading} tabIndex={-1}>
         {t('identity.title')}
-        {canLink && (
-          <button type="button" class="muted" onClick={onFind}>
-            {t('identity.find')}
-          </button>
-        )}
       </h3>
       <ul>
         {identities.map(({ details, source, link }) => {
@@ -56,7 +51,10 @@ export function Identities({ profile: { customer, identities, suggestions }, onC
           const note = link ? `${origin} · ${t(`identity.link_${link}`)}` : origin
           return (
             <Identity key={details.session} details={details} note={note}>
-              {link && link !== 'merge' && button('unlink', details)}
+              {link &&
+                button('unlink', details, () =>
+                  link === 'merge' ? confirmSignIn(details) : void run(() => unlink(details)),
+                )}
             </Identity>
           )
         })}
@@ -68,13 +66,24 @@ export function Identities({ profile: { customer, identities, suggestions }, onC
           <ul>
             {suggestions.map(other => (
               <Identity key={other.session} details={other} note={channelName(other.channel, t)} isOther>
-                {button('link', other)}
+                {button('link', other, () => onMerge(other))}
               </Identity>
             ))}
           </ul>
         </>
       )}
       <ProblemAlert problem={problem} />
+      {signIn && (
+        <FormDialog
+          title={t('identity.unlink_name', { name: customerName(signIn, t) })}
+          action={t('identity.unlink')}
+          isDanger
+          onSubmit={() => unlink(signIn)}
+          onClose={() => confirmSignIn(null)}
+        >
+          <p>{t('identity.unlink_sign_in')}</p>
+        </FormDialog>
+      )}
     </section>
   )
 }

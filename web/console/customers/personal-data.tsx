@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
 import { fetchCustomerExport } from '../../api/customer-export.ts'
+import { useErasureProgress } from '../../ui/erasure-progress.ts'
 import { fetchErasureText } from '../../ui/erasure-text.ts'
 import { saveFile } from '../../ui/save-file.ts'
 import { useScreen } from '../use-screen.ts'
@@ -14,14 +15,14 @@ export function PersonalData({ session, name, onErased }: { session: string; nam
   const { run, problem } = useAction()
   const [preview, setPreview] = useState<string | null>(null)
   const [isExporting, setExporting] = useState(false)
+  const { progress, follow } = useErasureProgress(desk.api)
   const save = async (data: FormData) => {
     const additions = (['notes', 'third_parties'] as const).filter(name => data.has(name))
     saveFile(`customer-${session}.zip`, await fetchCustomerExport(desk.api, session, additions))
   }
   const ask = async () => setPreview(await fetchErasureText(desk.api, session, t))
   const erase = async () => {
-    await desk.api.write('DELETE', `customers/${session}`)
-    onErased()
+    if (await follow(await desk.api.write('DELETE', `customers/${session}`))) onErased()
   }
   return (
     <section>
@@ -56,12 +57,19 @@ export function PersonalData({ session, name, onErased }: { session: string; nam
       {preview && (
         <FormDialog
           title={t('data.confirm', { name })}
-          action={t('data.erase')}
+          action={progress ? null : t('data.erase')}
           isDanger
           onSubmit={erase}
           onClose={() => setPreview(null)}
         >
-          <p>{preview}</p>
+          {progress ? (
+            <label class="transfer-progress numeric">
+              {t('erasure.progress', { n: progress.left })}
+              <progress value={progress.all - progress.left} max={progress.all} />
+            </label>
+          ) : (
+            <p>{preview}</p>
+          )}
         </FormDialog>
       )}
     </section>

@@ -45,8 +45,14 @@ export interface MessageItem extends Item {
   isReceived: boolean
   /** Set if it is sent through a messaging platform. */
   outbound?: Outbound
+  /** Set for a chat reply that is emailed, or should have been. */
+  emailed?: Omit<Delivery, 'of'> & { at: number }
+  /** Set for an agent's message that the visitor has not read. */
+  isUnread?: true
   /** When it was last queued again after a failure. */
   resentAt?: number
+  /** The detail of a bounce after which the email was resent to only some recipients. */
+  resentAfter?: string | undefined
   failure: OutboxEntry['failure'] | null
 }
 
@@ -213,7 +219,15 @@ function applyDelivery(
   input: TimelineInput,
 ) {
   if (!item) return
+  if (!input.link) {
+    // In a chat, the event is about the reply's email, which a visitor who has read the reply no longer needs.
+    if (delivery.state === 'sent' || of > input.visitorRead) item.emailed = { ...delivery, at }
+    else delete item.emailed
+    return
+  }
   if (delivery.state === 'queued') item.resentAt = at
+  if (delivery.state === 'queued' && item.outbound?.reason === 'some_recipients')
+    item.resentAfter = item.outbound.detail
   const state = of <= input.visitorRead ? 'read' : item.isReceived ? 'delivered' : 'sent'
   item.outbound = delivery.state === 'sent' ? { state, ...(delivery.detail && { detail: delivery.detail }) } : delivery
 }
@@ -290,6 +304,7 @@ function toMessageItem(
     choices: event.choices ?? [],
     delivery: agent !== me || kind === 'note' ? null : seq <= visitorRead ? 'read' : 'delivered',
     isReceived: seq <= Math.max(visitorReceived, visitorRead),
+    ...(agent && kind === 'message' && seq > visitorRead && { isUnread: true }),
     ...(isOutbound && { outbound: { state: 'queued' } }),
     failure: null,
   }

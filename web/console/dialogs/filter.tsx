@@ -2,7 +2,6 @@ import { useState } from 'preact/hooks'
 import { check } from '../../ui/action-icons.ts'
 import { CHANNELS } from '../../ui/channels.ts'
 import { filter as filterIcon } from '../../ui/console-icons.ts'
-import { type ConsoleKey, useWords } from '../../ui/console-words.ts'
 import { matchesQuery } from '../../ui/find-text.ts'
 import { KeyboardHints } from '../../ui/keyboard-hints.tsx'
 import type { Group, Option } from '../../ui/picker.tsx'
@@ -14,6 +13,7 @@ import { type Filters, filtersOf } from '../desk/views.ts'
 import { channelName, ratingRange, stateName, withoutFilters } from '../list/chips.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { Picker } from './picker.tsx'
+import { useDialogWords } from './words.ts'
 
 const STATES = ['open', 'waiting', 'bot', 'snoozed', 'closed']
 const RATINGS = [
@@ -32,7 +32,7 @@ const OPTIONS_MAX = 8
 
 /** Filters the current list. The dialog stays open, so that the agent can choose several filters. */
 export function Filter() {
-  const t = useWords()
+  const t = useDialogWords()
   const screen = useScreen()
   const { view, saved } = useStore(screen.lists)
   const { people, site, me } = useDesk()
@@ -65,7 +65,7 @@ export function Filter() {
       },
     }
   }
-  const group = (title: ConsoleKey, options: readonly Option[]): Group => ({
+  const group = (title: Parameters<typeof t>[0], options: readonly Option[]): Group => ({
     title: t(title),
     options: options
       .filter(({ text }) => matchesQuery(text, query) || matchesQuery(t(title), query))

@@ -1,13 +1,12 @@
 import { useRef, useState } from 'preact/hooks'
 import type { FileInfo } from '../../protocol/state.ts'
-import { clip, more, reply, warn } from '../../ui/action-icons.ts'
+import { clip, reply, warn } from '../../ui/action-icons.ts'
 import { Avatar } from '../../ui/avatar.tsx'
-import { bolt, eyeOff, globe, pass, replyAll } from '../../ui/console-icons.ts'
+import { eyeOff, pass, replyAll } from '../../ui/console-icons.ts'
 import { FileView } from '../../ui/file-view.tsx'
 import { Icon } from '../../ui/icon.tsx'
 import { Markdown } from '../../ui/markdown.tsx'
 import { plainTextOf } from '../../ui/markdown-parser.ts'
-import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { shortName } from '../../ui/names.ts'
 import { RichText } from '../../ui/rich-text.tsx'
 import { sanitizeName } from '../../ui/text.ts'
@@ -17,10 +16,14 @@ import { authorName, MessageFooter, type MessageProps } from '../conversation/me
 import type { MessageItem, TimelineItem } from '../desk/timeline.ts'
 import { formatFutureTime } from '../format-time.ts'
 import { useScreen } from '../use-screen.ts'
+import { useAction } from '../visitor/use-action.ts'
 import { EmailAddresses } from './addresses.tsx'
 import { EmailHtml, TrimmedLines } from './card.tsx'
+import { customerAddresses } from './customer-addresses.ts'
+import { EmailMenu } from './email-menu.tsx'
 import type { EmailPage } from './emails.ts'
 import { placeImages, splitSignature, splitTrimmed, startsOpen, wasOn } from './layout.ts'
+import { OfferedCustomer } from './offered-customer.tsx'
 import { useCardWords } from './words.ts'
 
 const PREVIEW_CHARS_MAX = 200
@@ -35,10 +38,30 @@ interface EmailCardProps extends MessageProps {
   isSide: boolean
 }
 
-/** One email. Older ones are one line until they are clicked. */
+/** One email, or the line that replaces it after it was moved to a new ticket. */
 export function EmailCard(props: EmailCardProps) {
+  const t = useCardWords()
+  const screen = useScreen()
+  const seq = props.item.seq ?? 0
+  const moved = props.thread?.moved?.find(({ of, last }) => of <= seq && seq <= last)
+  if (!moved) return <Card {...props} />
+  if (seq !== moved.last) return null
+  return (
+    <li class="activity">
+      <span>
+        {t('email_card.moved')}{' '}
+        <button type="button" class="btn ghost small" onClick={() => screen.select(moved.session)}>
+          {t('email_card.open_ticket')}
+        </button>
+      </span>
+    </li>
+  )
+}
+
+/** Older emails are one line until they are clicked. */
+function Card(props: EmailCardProps) {
   const { item, parts, email, thread, conversation, isHighlighted } = props
-  const customer = thread ? [thread.to, ...(thread.former_addresses ?? [])] : []
+  const customer = thread ? customerAddresses(thread, email) : []
   const t = useCardWords()
   const [chosen, setChosen] = useState<boolean | null>(null)
   const [isTranslated, setTranslated] = useState(false)
@@ -49,13 +72,24 @@ export function EmailCard(props: EmailCardProps) {
   hasOpened.current ||= isHighlighted || startsOpen(parts, props.items)
   const isOpen = !item.isRecalled && (chosen ?? hasOpened.current)
   const name = authorName(props, t)
-  const time = formatFutureTime(item.at, t)
+  const time = formatFutureTime(email?.received_ms ?? item.at, t)
   const isIncoming = item.from === 'visitor'
-  const canTranslate = screen.desk.assist.availability.isOn && isIncoming
   const address = isIncoming ? email?.author : undefined
   const text = parts.flatMap(part => part.text || []).join('\n')
   const trimmed = parts.flatMap(part => splitTrimmed(part.trimmed).lines || []).join('\n')
   const canAnswerSide = props.isSide && props.isMerged && screen.desk.state.me.role !== 'viewer'
+  const hasText = props.canWrite && text !== ''
+  const isFirst = email?.of === 1
+  const canMove = isIncoming && email?.of && !isFirst && !props.isMerged && screen.can('changeCustomer')
+  const moving = useAction()
+  const move = async () => {
+    const { session } = conversation
+    const path = `conversations/${session}/emails/${email?.of}/move`
+    const target = await screen.desk.api.write<{ session: string }>('POST', path)
+    screen.desk.tickets.invalidate(session, target.session)
+    // The agent may have opened another conversation meanwhile.
+    if (screen.state.activeSession === session) screen.select(target.session)
+  }
   return (
     <li
       id={props.isMerged ? undefined : `said-${parts[0]?.seq}`}
@@ -80,6 +114,19 @@ export function EmailCard(props: EmailCardProps) {
           <b>{t('email_card.without_customer', { name: shortName(props.visitor) })}</b>
         </p>
       )}
+      {isFirst && thread?.offered_customer && !props.isMerged && (
+        <OfferedCustomer
+          conversation={conversation}
+          offered={thread.offered_customer}
+          teammate={thread.to}
+          text={`${text}\n${trimmed}`}
+        />
+      )}
+      {moving.problem && (
+        <p class="email-band is-forged" role="alert">
+          <b>{t('email_card.move_failed')}</b> <span lang="en">{moving.problem.detail}</span>
+        </p>
+      )}
       <div class="email-head">
         <button
           type="button"
@@ -96,6 +143,10 @@ export function EmailCard(props: EmailCardProps) {
           <b class="truncate" dir="auto">
             {name}
           </b>{' '}
+          {email?.is_new_author && <span class="tag warn">{t('email_card.new_author')}</span>}
+          {address && address !== thread?.to && !props.isSide && customer.includes(address) && (
+            <span class="tag">{t('email_card.customer')}</span>
+          )}{' '}
           <span class="email-preview truncate" dir="auto">
             {isOpen
               ? address !== name && address
@@ -106,20 +157,12 @@ export function EmailCard(props: EmailCardProps) {
           {!isOpen && parts.some(({ files }) => files.length > 0) && <Icon path={clip} size={14} />}
           <time>{time}</time>
         </button>
-        {isOpen && props.canWrite && text && (canTranslate || item.agent) && (
-          <MenuButton label={t('message.actions')} icon={more} class="message-menu">
-            {() =>
-              canTranslate ? (
-                <MenuItem icon={globe} onPick={() => setTranslated(true)}>
-                  {t('assist.translate_message')}
-                </MenuItem>
-              ) : (
-                <MenuItem icon={bolt} onPick={() => props.onCanned(text)}>
-                  {t('personal_reply.save_as')}
-                </MenuItem>
-              )
-            }
-          </MenuButton>
+        {isOpen && (
+          <EmailMenu
+            onTranslate={hasText && isIncoming && screen.desk.assist.availability.isOn && (() => setTranslated(true))}
+            onSave={hasText && Boolean(item.agent) && (() => props.onCanned(text))}
+            onMove={Boolean(canMove) && (() => void moving.run(move))}
+          />
         )}
       </div>
       {isOpen && email && <EmailAddresses email={email} />}

@@ -12,8 +12,8 @@ import type { MessageItem, TimelineItem } from '../desk/timeline.ts'
 export type Email = SiteResponse<'EmailHeadersView'>
 export type EmailPage = SiteResponse<'ConversationEmails'>
 
-/** The node's notes that repeat a card's warning, or the heading of a side conversation. */
-const SHOWN_BY_CARDS = /^(The email above did not pass DMARC|A side conversation was started)/
+/** The node's notes that repeat a card's warning, the heading of a side conversation, or the line of a moved email. */
+const SHOWN_BY_CARDS = /^(The email above did not pass DMARC|A side conversation was started|An email was moved)/
 const RETRY_MS = 3000
 /** Signed URLs are valid for an hour. */
 const RENEW_MS = 30 * 60_000
@@ -39,7 +39,9 @@ export function useEmails(api: SiteApi, { session, view, items }: ConversationSt
   const first = items[0]?.seq ?? 1
   const last = findLast(items, item => item.kind === 'message' && item.seq !== null)
   const delivery = last?.kind === 'message' ? last.outbound?.state : undefined
-  const key = [session, first, last?.seq, delivery, view?.link?.address].join()
+  // Moving an email recalls its messages.
+  const recalled = items.filter(item => item.kind === 'message' && item.isRecalled).length
+  const key = [session, first, last?.seq, delivery, recalled, view?.link?.address].join()
   useEffect(() => {
     if (!isEmail) return
     let isWanted = true

@@ -1,11 +1,11 @@
-import { useWords } from '../../ui/console-words.ts'
 import type { Ticket } from '../desk/tickets.ts'
 import { SideTag } from '../ticket-tags.tsx'
 import { useScreen } from '../use-screen.ts'
+import { useCardWords } from './words.ts'
 
 /** Opens the conversations that are linked to this one, and that its log does not show. */
 export function LinkedConversations({ ticket, linked }: { ticket: Ticket | undefined; linked: readonly string[] }) {
-  const t = useWords()
+  const t = useCardWords()
   const screen = useScreen()
   return (
     <p class="banner linked-conversations">

@@ -1,14 +1,14 @@
-import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
 import { useStore } from '../../ui/store.ts'
 import { filtersOf } from '../desk/views.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { chipsOf, withoutFilters } from './chips.ts'
+import { useListWords } from './words.ts'
 
 /** Shows the current filters, with a button that saves or deletes the view. */
 export function FilterBar() {
-  const t = useWords()
+  const t = useListWords()
   const screen = useScreen()
   const { view, saved } = useStore(screen.lists)
   const { people, site, me } = useDesk()

@@ -136,7 +136,7 @@ export const Row = memo((props: RowProps) => {
           ? formatSla(sla.due_ms, now, t)
           : awaitsCustomer
             ? t('ticket.waiting')
-            : timeOf(entry, since, isResolved, now, t)}
+            : timeOf(entry, since, props.ticket?.received_ms, isResolved, now, t)}
       </span>
       {hasSubjectLine && (
         <span class="row-subject truncate" dir="auto">
@@ -187,17 +187,24 @@ function Snippet({ parts }: { parts: NonNullable<ListEntry['hit']>['snippet'] })
   )
 }
 
+/** `received` is the date of a last email that was stored late, as by an import. */
 function timeOf(
   { row, online }: ListEntry,
   since: number | null,
+  received: number | undefined,
   isResolved: boolean,
   now: number,
   t: ConsoleTranslator,
 ): string {
   if (row?.state === 'snoozed' && row.snoozedUntil) return formatFutureTime(row.snoozedUntil, t, now)
   if (online) return formatTimestamp(online.since_ms, now, t)
-  if (since !== null && !isResolved) return now - since < 60_000 ? t('now') : formatWait(since, now, t)
-  return row?.at ? formatTimestamp(row.at, now, t) : ''
+  if (since !== null && !isResolved) {
+    const start = Math.min(since, received ?? since)
+    return now - start < 60_000 ? t('now') : formatWait(start, now, t)
+  }
+  // The ticket may have loaded before an agent's reply.
+  const at = (!isResolved && row?.by !== 'agent' && received) || row?.at
+  return at ? formatTimestamp(at, now, t) : ''
 }
 
 export function previewText(

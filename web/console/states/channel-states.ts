@@ -19,7 +19,20 @@ function wechat(site: FakeSite, messages_left: number) {
   reply('Anything else?', { state: 'queued' })
 }
 
+/** A chat whose visitor has left, with a reply in each state of its email. */
+function emailedReplies(site: FakeSite) {
+  site.add('lou', { name: 'Lou Birch', email: 'lou@home.example' })
+  site.visitor('lou', 'Can I still use my gift card? I have to go now.', minutes(12))
+  site.assign('lou', 'a1', minutes(11))
+  const reply = (text: string, delivery: Omit<Delivery, 'of'>) =>
+    site.append('lou', { kind: 'hidden', delivery: { of: site.agent('lou', text).seq, ...delivery } })
+  reply('Let me check.', { state: 'sent', detail: 'lou@office.example' })
+  reply('Which card is it?', { state: 'failed', reason: 'unreachable', detail: '550 no such user' })
+  reply('Yes, it is valid until June.', { state: 'queued', reason: 'unconfirmed', detail: 'lou@home.example' })
+}
+
 export const channelStates: Record<string, State> = {
+  'reply-emails': { site: emailedReplies, act: screen => screen.select('lou') },
   channel: { site: site => wechat(site, 3), act: screen => screen.select('wx') },
   'channel-quota-used': { site: site => wechat(site, 0), act: screen => screen.select('wx') },
 }

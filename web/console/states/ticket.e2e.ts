@@ -186,10 +186,10 @@ it('Change customer suggests the forwarded sender, and can keep the colleague in
   })
 })
 
-it("the panel says where replies go if that is not the customer's address", async () => {
+it("the panel names the ticket's address if it is not the customer's main one", async () => {
   const { page } = await screens.window(LAPTOP)
   await screens.show(page, { state: 'ticket-other-address' })
-  await page.getByText(/^Replies to this ticket go to dee@/).waitFor()
+  await page.getByText(/^On this ticket, the customer has the address dee@/).waitFor()
 })
 
 it('a merge keeps the older ticket, unless the agent swaps them', async () => {

@@ -4,7 +4,6 @@ import { shortName } from '../../ui/names.ts'
 import { sanitizeName } from '../../ui/text.ts'
 import { useCustomers } from '../customers/use-customers.ts'
 import type { Conversation } from '../desk/conversation.ts'
-import { forAnswer } from '../desk/envelope.ts'
 import { loadEmails } from '../email-cards/emails.ts'
 import { useLoaded } from '../use-loaded.ts'
 import { useScreen } from '../use-screen.ts'
@@ -13,6 +12,7 @@ import { InputError } from '../visitor/use-action.ts'
 import { useVisitorWords } from '../visitor/words.ts'
 import { Choices } from './choices.tsx'
 import { type Contact, forwardedSenders, parseContact } from './contacts.ts'
+import { setCustomer } from './set-customer.ts'
 
 const CUSTOMERS_MAX = 8
 
@@ -24,7 +24,6 @@ export function ChangeCustomer() {
   const screen = useScreen()
   const { desk } = screen
   const [conversation] = useState(() => desk.conversation(screen.state.activeSession ?? ''))
-  const { session } = conversation
   const [query, setQuery] = useState('')
   const [picked, pick] = useState<string>()
   const { candidates, status } = useCandidates(conversation, query.trim())
@@ -35,14 +34,7 @@ export function ChangeCustomer() {
   const chosen = candidates.find(({ address }) => address === (picked ?? suggested?.address))
   const change = async () => {
     if (!chosen) throw new InputError('change_customer.required')
-    const { address, name } = chosen
-    await desk.api.write('POST', `conversations/${session}/ticket/customer`, { address, ...(name && { name }) })
-    desk.tickets.invalidate(session)
-    // The composer must know of the change first, or it would keep the previous customer again.
-    await conversation.refresh()
-    desk.drafts.setAudience(session, undefined)
-    const envelope = forAnswer(desk.drafts.get(session).envelope)
-    desk.drafts.setEnvelope(session, keepsPrevious ? { ...envelope, cc: [previous] } : envelope)
+    await setCustomer(desk, conversation, chosen, keepsPrevious ? previous : undefined)
     // The dialog first gives the focus back to its button.
     if (keepsPrevious) setTimeout(() => screen.write('reply'))
   }

@@ -4,6 +4,7 @@ import { bubble, mail } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { useStore } from '../../ui/store.ts'
 import { sanitizeName } from '../../ui/text.ts'
+import { mergeCustomers } from '../customers/customer.ts'
 import { stateName } from '../list/chips.ts'
 import { useHasDraft } from '../list/use-has-draft.ts'
 import { useLoaded } from '../use-loaded.ts'
@@ -29,6 +30,7 @@ export function MergeConversations() {
   const [query, setQuery] = useState('')
   const [picked, pick] = useState<string>()
   const [swapped, setSwapped] = useState<string>()
+  const [samePerson, setSamePerson] = useState<string>()
   const number = numberIn(query)
   const related = [
     ...(customer?.others.map(other => other.session) ?? []),
@@ -48,6 +50,9 @@ export function MergeConversations() {
   const { source, target } = direction ?? {}
   const hasDraft = useHasDraft(source?.ticket.session ?? session)
   const isLink = source && target && onlyLinks(source, target)
+  const hasTwoCustomers = source && target && !haveSameCustomer(source, target)
+  // The choice applies only to the conversation for which it was made.
+  const mergesCustomers = hasTwoCustomers && samePerson === other?.ticket.session
   const numbers = { source: numberOf(source, t), target: numberOf(target, t) }
 
   const merge = async () => {
@@ -55,6 +60,8 @@ export function MergeConversations() {
     const from = source.ticket.session
     const into = target.ticket.session
     await conversation.whenSent()
+    // This comes first, because it can be repeated if the second request fails.
+    if (mergesCustomers) await mergeCustomers(desk.api, source.ticket.customer ?? from, target.ticket.customer ?? into)
     const { merged } = await desk.api
       .write<{ merged: boolean }>('POST', `conversations/${from}/ticket/merge`, {
         into,
@@ -124,10 +131,23 @@ export function MergeConversations() {
           )}
         </div>
       )}
-      {source && target && !haveSameCustomer(source, target) && (
+      {hasTwoCustomers && (
         <p class="banner warn" role="alert">
           {t(isLink ? 'merge_tickets.link_other_customer' : 'merge_tickets.other_customer', numbers)}
         </p>
+      )}
+      {hasTwoCustomers && (
+        <div>
+          <label>
+            <input
+              type="checkbox"
+              checked={mergesCustomers}
+              onChange={event => setSamePerson(event.currentTarget.checked ? other?.ticket.session : undefined)}
+            />{' '}
+            {t('merge_tickets.merge_customers')}
+          </label>
+          <p class="hint">{t('merge_tickets.merge_customers_hint')}</p>
+        </div>
       )}
       {target && !isLink && hasDraft && (
         <p class="banner warn" role="alert">

@@ -1,17 +1,25 @@
 // The sections of the visitor panel that come from the linked customer.
+import { useState } from 'preact/hooks'
 import type { ConversationCustomer } from '../../api/types.ts'
 import { bubble, mail } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
+import { lazy } from '../../ui/lazy.tsx'
 import { timeFormats } from '../../ui/times.ts'
 import { customerName } from '../customers/customer.ts'
 import { channelName, stateName } from '../list/chips.ts'
 import { titleOf, useSummaries } from '../tickets/summaries.ts'
-import { useScreen } from '../use-screen.ts'
+import { useDesk, useScreen } from '../use-screen.ts'
 import { useVisitorWords } from './words.ts'
 
+const MergeDialog = lazy(() => import('../customers/merge-dialog.tsx').then(file => file.MergeDialog))
+
 /** Suggests a customer for a sender who has not proven who they are, or says that the customer could not be read. */
-export function CustomerNotice({ known: { suggestion, partial } }: { known: ConversationCustomer }) {
+export function CustomerNotice({ known, onMerged }: { known: ConversationCustomer; onMerged(): void }) {
+  const { customer, sender, suggestion, partial } = known
   const t = useVisitorWords()
+  // An email that failed the sender check may be forged.
+  const canMerge = useDesk().me.role !== 'viewer' && sender !== 'failed'
+  const [isMerging, setMerging] = useState(false)
   if (!suggestion && !partial) return null
   return (
     <section class="customer-notice">
@@ -21,6 +29,16 @@ export function CustomerNotice({ known: { suggestion, partial } }: { known: Conv
         </a>
       )}
       <p class="hint">{t(suggestion ? 'contact.suggestion_hint' : 'contact.partial')}</p>
+      {suggestion && canMerge && (
+        <div class="profile-actions">
+          <button type="button" class="btn small" onClick={() => setMerging(true)}>
+            {t('contact.merge')}
+          </button>
+        </div>
+      )}
+      {suggestion && isMerging && (
+        <MergeDialog customer={customer} other={suggestion} onMerged={onMerged} onClose={() => setMerging(false)} />
+      )}
     </section>
   )
 }
@@ -40,7 +58,7 @@ export function OtherConversations({ known: { customer, others, more } }: { know
         )}
       </h3>
       <ul class="past-conversations">
-        {others.map(({ session, channel, state, at_ms }) => {
+        {others.map(({ session, channel, state, at_ms, is_foreign }) => {
           const summary = summaries?.find(({ ticket }) => ticket.session === session)
           const number = summary?.ticket.number
           return (
@@ -54,6 +72,7 @@ export function OtherConversations({ known: { customer, others, more } }: { know
                   <small class="muted numeric">
                     {state === 'closed' ? stateName(state, t) : <b>{stateName(state, t)}</b>}
                     {number && ` · #${number}`} · {timeFormats(t.locale).ago(at_ms, t('now'))}
+                    {is_foreign && ` · ${t('contact.foreign')}`}
                   </small>
                 </span>
               </button>

@@ -83,7 +83,9 @@ export function Profile({ view, isOnline, corner, tags, actions, customer, onCha
           </span>
         ) : (
           // An email warns on its own card, and only if it failed the sender check.
-          view.channel !== 'email' && <span class="tag">{t('visitor.unverified')}</span>
+          view.channel !== 'email' && (
+            <span class="tag">{t(view.link ? 'visitor.unverified' : 'visitor.not_signed_in')}</span>
+          )
         )}
         <BlockedTag until={blockedUntil} />
         {tags}

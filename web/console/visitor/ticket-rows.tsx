@@ -1,6 +1,7 @@
 import { useStore } from '../../ui/store.ts'
 import { sanitizeName } from '../../ui/text.ts'
 import type { ConversationState } from '../desk/conversation.ts'
+import { customerAddresses } from '../email-cards/customer-addresses.ts'
 import { useEmails } from '../email-cards/emails.ts'
 import { useScreen } from '../use-screen.ts'
 import { LabelTags } from './label-tags.tsx'
@@ -15,9 +16,7 @@ export function TicketRows({ state }: { state: ConversationState }) {
   const page = useEmails(screen.desk.api, state)
   const thread = page?.thread
   const participants = thread
-    ? [...new Set([...thread.participants, ...thread.cc])].filter(
-        each => each !== thread.to && !thread.former_addresses?.includes(each),
-      )
+    ? [...new Set([...thread.participants, ...thread.cc])].filter(each => !customerAddresses(thread).includes(each))
     : []
   const named = page?.emails.flatMap(({ from, to, cc }) => [from, ...to, ...cc]).filter(each => each?.name) ?? []
   const labels = state.view?.labels ?? []

@@ -75,7 +75,7 @@ export function VisitorPane({ session }: { session: string }) {
           <p class="hint">{t('contact.other_address', { address })}</p>
         </section>
       )}
-      {known && <CustomerNotice known={known} />}
+      {known && <CustomerNotice known={known} onMerged={() => void conversation.loadCustomer()} />}
       {online !== undefined && !view.link && <Pages online={online} />}
       <Details {...details} only={isEmail ? 'visitor' : undefined} />
       {isEmail && (

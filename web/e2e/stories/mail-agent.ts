@@ -64,10 +64,15 @@ export class MailAgent {
     await this.page.getByRole('listbox', { name: view }).waitFor(SLOW)
   }
 
+  /** Calls the API with this console's login. */
+  async api(): Promise<SiteApi> {
+    const { token } = JSON.parse(await this.page.evaluate(() => localStorage.getItem('everdesk.console') ?? '{}'))
+    return new SiteApi([`${new URL(this.page.url()).origin}/`], token, () => {})
+  }
+
   /** All of the site's tickets, from the API. */
   async tickets(): Promise<readonly SiteResponse<'TicketView'>[]> {
-    const { token } = JSON.parse(await this.page.evaluate(() => localStorage.getItem('everdesk.console') ?? '{}'))
-    const api = new SiteApi([`${new URL(this.page.url()).origin}/`], token, () => {})
+    const api = await this.api()
     const { lines } = await api.get<InboxPage>('inbox?state=open,waiting,snoozed,closed&limit=100')
     return (await api.get<SiteResponse<'Tickets'>>(`tickets?sessions=${lines.map(line => line.session)}`)).tickets
   }

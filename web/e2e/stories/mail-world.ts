@@ -71,6 +71,14 @@ export class MailWorld {
     })
   }
 
+  /** Waits for an email that Everdesk writes itself, and expects it. `texts` are the story's texts in it. */
+  async notice(address: string, text: string, subject: RegExp, texts: string[] = []): Promise<Email> {
+    const email = await this.received(address, text)
+    if (!subject.test(email.subject)) throw new Error(`${address} got "${email.subject}" instead of ${subject}`)
+    this.expect({ to: [address], subject: email.subject, texts })
+    return email
+  }
+
   /** Adds an email to `expectedInboxes`. */
   expect(email: Expected): void {
     this.#expected.push(email)
@@ -85,7 +93,7 @@ export class MailWorld {
     return inboxes
   }
 
-  /** Every inbox that is not empty, without the copies that customers sent to each other. */
+  /** Every inbox that is not empty, without the copies that people sent to each other. */
   inboxes(): Record<string, Summary[]> {
     const summarize = ({ to, cc, subject, plain, html, defects }: Email) => {
       const content = withoutMarkup(`${plain}\n${html}`)

@@ -1,16 +1,19 @@
 // Two agents work through a mailbox's first day, with Postfix, Dovecot and three nodes. Run it with `make mail-story`.
-// Nothing is configured except in the setup pages. A reply waits 30 s, so a thread's steps are spread over the day.
+// The nodes have no mail flag, and email is set up only by connecting the mailbox.
+// A reply waits 30 s, so a thread's steps are spread over the day.
 // Their names start with the same word. To run one thread: make mail-story ARGS="-t 'forward:|finally:'".
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { SiteResponse } from '../../api/schemas.ts'
 import { launch, openAdminPage } from '../browser.ts'
 import { Cluster, PASSWORD, until } from '../cluster.ts'
 import { replyField } from '../desk.ts'
 import { TestProxy } from '../proxy.ts'
+import { openWidget } from '../test-site.ts'
 import { MailAgent } from './mail-agent.ts'
-import { answering, MailWorld, SLOW, SUPPORT } from './mail-world.ts'
+import { answering, type Email, MailWorld, SLOW, SUPPORT } from './mail-world.ts'
 
 const BACKLOG = 60
 /** The default number of unanswered tickets that an agent is assigned. */
@@ -19,6 +22,7 @@ const CAPACITY = 5
 const LUNCH_MS = 190_000
 const NEW_PASSWORD = 'a new password'
 const INVOICE = 'Invoice 4471 is wrong'
+const HAMMOCK = 'Refund for a hammock'
 const ORDER = 'Cancel order 9920 · 取消订单'
 
 const world = new MailWorld()
@@ -27,10 +31,11 @@ const subjects: string[] = []
 let browser: Browser
 let cluster: Cluster
 let proxy: TestProxy
-/** The owner uses only the admin pages. */
+/** The owner uses only the admin pages until the evening, so that she gets no tickets. */
 let admin: Page
 let ana: MailAgent
 let ben: MailAgent
+let owner: MailAgent | undefined
 let lunch: { since: number; rows: string[]; parcel: Parcel }
 
 const at = (name: string) => `${name}@example.org`
@@ -80,8 +85,8 @@ async function createSite() {
 }
 
 async function connectMailbox() {
-  await openAdminPage(admin, 'Email and messaging')
-  await admin.getByRole('button', { name: 'A shared mailbox' }).click()
+  await openAdminPage(admin, 'Email')
+  await click('Connect a mailbox')
   await field('Name').fill('Support')
   await field('Provider').selectOption('other')
   await field('Email address').fill(SUPPORT)
@@ -113,6 +118,35 @@ async function invite(username: string, name: string): Promise<MailAgent> {
   const agent = new MailAgent(page, world)
   await until(`${name} has tickets`, SLOW.timeout, async () => (await agent.count('Your inbox')) === CAPACITY)
   return agent
+}
+
+/** Opens the owner's console. */
+async function signInOwner(): Promise<MailAgent> {
+  if (owner) return owner
+  const page = await open(`${proxy.origin}/console/`)
+  await page.getByLabel('Site').fill('tents')
+  await page.getByLabel('Username').fill('fern')
+  await page.getByLabel('Password').fill(PASSWORD)
+  await page.keyboard.press('Enter')
+  await page.getByRole('navigation', { name: 'Views' }).waitFor()
+  owner = new MailAgent(page, world)
+  return owner
+}
+
+/** The email's link that contains `part`. It must lead to the address at which the owner signed in. */
+function linkIn(email: Email, part: string): string {
+  const link = email.plain.split(/\s+/).find(word => word.includes(part)) ?? ''
+  expect(link.slice(0, proxy.origin.length + 1)).toBe(`${proxy.origin}/`)
+  return link
+}
+
+/** Sets a password with an emailed link, and leaves the console again. */
+async function choosePassword(email: Email, password: string) {
+  const page = await open(linkIn(email, '#invite.'))
+  await page.getByLabel('Password', { exact: true }).fill(password)
+  await page.keyboard.press('Enter')
+  await page.getByRole('navigation', { name: 'Views' }).waitFor()
+  await page.context().close()
 }
 
 beforeAll(async () => {
@@ -183,6 +217,62 @@ test('lunch: Ana asks a question, and closes her laptop', async () => {
   await ana.setStatus('Away')
   await ana.page.goto('about:blank')
   lunch = { since: Date.now(), rows, parcel }
+})
+
+test('teammate: Cleo is invited by email', async () => {
+  await openAdminPage(admin, 'Teammates')
+  await click('Invite teammate')
+  await field('Username').fill('c.diaz')
+  await field('Email address').fill(at('cleo'))
+  await click('Send invitation')
+  await choosePassword(await world.notice(at('cleo'), 'You are invited', /^Join .+ on Everdesk$/), PASSWORD)
+})
+
+test('teammate: Cleo resets her password by email', async () => {
+  const page = await open(`${proxy.origin}/console/`)
+  await page.getByLabel('Site').fill('tents')
+  await page.getByRole('button', { name: 'Forgot password?' }).click()
+  await page.getByLabel('Username or email').fill(at('cleo'))
+  await page.getByRole('button', { name: 'Send reset link' }).click()
+  await page.getByRole('heading', { name: 'Check your email' }).waitFor()
+  await page.context().close()
+  const email = await world.notice(at('cleo'), 'a request to reset your password', /^Reset your password for /)
+  await choosePassword(email, 'purple tent pegs')
+})
+
+test("teammate: Cleo's reply-all ends the wait, and a stranger's answer joins the ticket", async () => {
+  write('repair', 'pat', 'Torn flysheet', 'Can you patch it?', { Cc: at('cleo') })
+  await ben.open('Torn flysheet')
+  const thread = {
+    Subject: 'Re: Torn flysheet',
+    'In-Reply-To': '<repair@example.org>',
+    References: '<repair@example.org>',
+  }
+  const headers = { From: at('cleo'), To: at('pat'), Cc: SUPPORT, ...thread }
+  world.send({ id: 'repair-cleo', headers, text: 'Bring it in on Saturday.' })
+  await ben.card('Bring it in on Saturday.').waitFor(SLOW)
+  const turn = async () => (await ben.tickets()).find(({ session }) => session === ben.session)?.turn
+  await expect.poll(turn, { interval: 500 }).toBe('theirs')
+
+  world.send({ id: 'repair-kim', headers: { From: at('kim'), ...thread }, text: 'I will bring it for Pat.' })
+  await ben.card('I will bring it for Pat.').getByText('New to this thread').waitFor(SLOW)
+  await expect.poll(turn, { interval: 500 }).not.toBe('theirs')
+})
+
+test("erasure: Una writes in her own ticket and in Gus's, and Ben asks the depot", async () => {
+  write('trip', 'gus', 'Gear for a club trip', 'We need six tents.', { Cc: at('una') })
+  await ben.open('Gear for a club trip')
+  const thread = { 'In-Reply-To': '<trip@example.org>', References: '<trip@example.org>' }
+  const headers = { From: at('una'), Cc: at('gus'), Subject: 'Re: Gear for a club trip', ...thread }
+  world.send({ id: 'trip-una', headers, text: 'I sleep in a hammock instead.' })
+  await ben.card('I sleep in a hammock instead.').waitFor(SLOW)
+
+  write('hammock', 'una', HAMMOCK, 'The hammock is too short.')
+  await ben.open(HAMMOCK)
+  await ben.forward('The hammock is too short.', at('depot'), 'Has the hammock come back?')
+  subjects.push(`Fwd: ${HAMMOCK}`)
+  const texts = ['Has the hammock come back?', 'The hammock is too short.']
+  world.expect({ to: [at('depot')], subject: `Fwd: ${HAMMOCK}`, texts })
 })
 
 test('form: two people get a conversation each, and an undone reply returns to the draft', async () => {
@@ -360,7 +450,7 @@ test('password: the banner tells Ben, and his reply is not shown as sent', async
 })
 
 test('password: the owner enters the new one, and both emails arrive', async () => {
-  await openAdminPage(admin, 'Email and messaging')
+  await openAdminPage(admin, 'Email')
   await admin.getByRole('button', { name: /^Edit Support/ }).click()
   await field('Password').fill(NEW_PASSWORD)
   await saveAndTestMailbox()
@@ -379,10 +469,82 @@ test('lunch: Ana returns to the same tickets', async () => {
   await ana.card('It is AB1 2CD.').waitFor()
 })
 
+test('erasure: search finds nothing of Una, and the other ticket stays', async () => {
+  await world.received(at('depot'), 'Has the hammock come back?')
+  const fern = await signInOwner()
+  const api = await fern.api()
+  const sessionsWith = async (word: string) => {
+    const { hits } = await api.get<SiteResponse<'SearchView'>>(`search?q=${word}`)
+    return new Set(hits.map(({ session }) => session)).size
+  }
+  const customers = async () => (await api.get<SiteResponse<'Customers'>>(`customers?q=${at('una')}`)).customers
+  await expect.poll(() => sessionsWith('hammock'), SLOW).toBe(3)
+  const [una] = await customers()
+  await fern.page.goto(`${proxy.origin}/console/#customers/${una?.session}`)
+  await fern.page.getByRole('button', { name: 'Erase', exact: true }).click()
+  await fern.page
+    .getByRole('dialog')
+    .getByRole('button', { name: /^Erase/ })
+    .click()
+  await fern.page.waitForURL('**#customers')
+  for (const subject of [HAMMOCK, `Fwd: ${HAMMOCK}`]) subjects.splice(subjects.indexOf(subject), 1)
+
+  await expect.poll(() => sessionsWith('hammock'), SLOW).toBe(0)
+  await expect.poll(customers, SLOW).toEqual([])
+  await ben.open('Gear for a club trip', 'All open')
+  await ben.card('We need six tents.').waitFor()
+  expect(await ben.main.getByText('hammock').count()).toBe(0)
+})
+
+// This is last, because it closes the shop.
+test('night: Fay corrects her address, and gets the answer there', async () => {
+  const api = await (await signInOwner()).api()
+  const days = [{ date: '2099-01-01', open: [{ from: '09:00', to: '18:00' }] }]
+  await api.write('PUT', 'rules', { hours: { zone: 'UTC', days } })
+  // The default delay is longer than the story can wait.
+  await api.write('PUT', 'mail', { missed_after_s: 2 })
+  await expect.poll(() => api.get('sites/tents/widget'), SLOW).toMatchObject({ open: false, email_replies: true })
+  proxy.pages['/shop'] = {
+    body: '<!doctype html><script>$everdesk=[["boot",{site:"tents"}]]</script><script async src="/widget.js"></script>',
+  }
+  const shop = await open(`${proxy.origin}/shop`)
+  const panel = await openWidget(shop)
+  await panel.getByRole('button', { name: 'Leave a message' }).click()
+  await panel.getByLabel('Name').fill('Fay')
+  await panel.getByLabel('Email').fill(at('fey'))
+  await panel.getByLabel('Message').fill(world.track('Is the tipi in stock?'))
+  await panel.locator('[type=submit]').click()
+  await panel.getByText(`We'll reply to ${at('fey')}`).waitFor()
+  await panel.getByRole('button', { name: 'Change', exact: true }).click()
+  await panel.getByLabel('Get our reply by email').fill(at('fay'))
+  await panel.getByRole('button', { name: 'Save' }).click()
+  const { session } = await until('the chat has the new address', SLOW.timeout, async () => {
+    const { lines } = await api.get<{ lines: { session: string; email?: string }[] }>('inbox?state=waiting&limit=100')
+    return lines.find(({ email }) => email === at('fay'))
+  })
+  await shop.context().close()
+
+  const { agent } = (await (await ben.api()).get<{ agent: { agent: string } }>('me')).agent
+  await api.write('POST', `conversations/${session}/transfer`, { agent })
+  await ben.page.goto(`${proxy.origin}/console/#all/${session}`)
+  await replyField(ben.page).fill(world.track('The tipi ships on Monday.'))
+  await replyField(ben.page).press('Enter')
+  const request = await world.notice(at('fay'), 'please confirm below', /^New messages from /)
+  const confirmation = await open(linkIn(request, '/v1/confirm/'))
+  await confirmation.getByText(at('fay')).waitFor()
+  await confirmation.getByRole('button', { name: 'Send messages to this address' }).click()
+  const texts = ['The tipi ships on Monday.']
+  const answer = await world.notice(at('fay'), 'The tipi ships on Monday.', /^New messages from /, texts)
+
+  world.send({ id: 'tipi', headers: { From: at('fay'), ...answering(answer) }, text: 'Then I will order two.' })
+  await ben.main.getByRole('log').getByText('Then I will order two.').waitFor(SLOW)
+})
+
 test('finally: each inbox has exactly the emails that were meant for it', async () => {
   await expect.poll(() => world.inboxes(), { ...SLOW, interval: 2000 }).toEqual(world.expectedInboxes())
 })
 
 test('finally: each thread is one conversation', async () => {
-  expect((await ben.tickets()).map(({ subject }) => subject).sort()).toEqual(subjects.sort())
+  // A chat has no subject.
+  expect((await ben.tickets()).flatMap(({ subject }) => subject || []).sort()).toEqual(subjects.sort())
 })

@@ -16,6 +16,10 @@ interface FakeSession {
   devices: Map<string, Device>
   isOpen: boolean
   facts: Record<string, string>
+  /** The names of the facts that are form answers. */
+  answered: Set<string>
+  signedEmail?: string
+  mergedInto?: FakeSession | undefined
 }
 
 type Frame = { id: number } & { [V in keyof Requests]?: Requests[V] }
@@ -72,7 +76,8 @@ export class FakeCluster {
     if (url.endsWith('/transcript/status')) {
       const bearer = new Headers(init?.headers).get('Authorization')
       const own = [...this.sessions.values()].find(({ token }) => bearer === `Bearer ${token}`)
-      return Response.json({ can_email: false, email: own?.facts.email || null })
+      const email = own?.signedEmail ?? (own?.facts.email || null)
+      return Response.json({ can_email: false, email, can_change_email: !own?.signedEmail })
     }
     if (init?.method !== 'POST')
       return Response.json({
@@ -98,13 +103,22 @@ export class FakeCluster {
     if (earlier.isOpen) this.append(earlier, { kind: 'closed', by: { kind: 'system' } })
     this.append(into, { kind: 'merged', earlier: earlier.id, upto: earlier.events.length })
     earlier.token = 'revoked'
+    earlier.mergedInto = into
     for (const socket of this.sockets) socket.revoke(earlier)
     return true
   }
 
   addSession(): FakeSession {
     const id = (this.sessions.size + 1).toString(16).padStart(32, '0')
-    const session = { id, token: `vt_${id}`, events: [], devices: new Map(), isOpen: false, facts: {} }
+    const session: FakeSession = {
+      id,
+      token: `vt_${id}`,
+      events: [],
+      devices: new Map(),
+      isOpen: false,
+      facts: {},
+      answered: new Set(),
+    }
     this.sessions.set(id, session)
     return session
   }
@@ -227,16 +241,26 @@ export class FakeSocket {
     if (hello) return this.#hello(id, hello)
     const session = this.#session
     if (!session) return this.push({ id, error: { code: 'hello_expected', message: '' } })
-    if (about) session.facts = { ...(this.#cluster.keepsFacts && session.facts), ...about.facts }
+    if (about) this.#about(session, about)
     if (send) this.#send(id, session, send)
     else if (history) {
       const { before = Number.POSITIVE_INFINITY, limit = 50 } = history
       const read = this.#cluster.sessions.get(history.session) ?? session
+      if (read !== session && read.mergedInto !== session)
+        return this.push({ id, error: { code: 'forbidden', message: '' } })
       const events = read.events.filter(({ seq }) => seq < before).slice(-limit)
       this.push({ id, history: { session: read.id, events, head: read.events.length } })
     } else if (ping) this.push({ id, pong: { heads: [{ session: session.id, head: session.events.length }] } })
     else if (cursor) this.push({ id, cursor: { ...cursor, from: { kind: 'visitor', id: '' } } })
     else this.push({ id, ok: {} })
+  }
+
+  #about(session: FakeSession, { facts, form }: Requests['about']) {
+    if (!this.#cluster.keepsFacts) session.facts = {}
+    for (const [name, value] of Object.entries(facts)) {
+      if (form) session.answered.add(name)
+      if (form || !session.answered.has(name)) session.facts[name] = value
+    }
   }
 
   #hello(id: number, { token, device, resume }: Requests['hello']) {

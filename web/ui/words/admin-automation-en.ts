@@ -11,7 +11,7 @@ export const adminAutomationEn = {
   'automation.conditions_hint': 'Without conditions, the rule applies to every conversation.',
   'automation.steps_hint': 'Snooze, Wait for customer, Mark as spam, Transfer, and Resolve can only be the last step.',
   'automation.cannot_reply':
-    'This reply won’t reach new senders at {mailboxes}. In Email and messaging, let rules acknowledge new emails there, or verify senders.',
+    'This reply won’t reach new senders at {mailboxes}. On the Email page, let rules acknowledge new emails there, or verify senders.',
   'automation.no_sla': 'This rule never runs, because the site has no SLA targets. Set them on the SLA page.',
   'automation.no_hours':
     'The site has no business hours, so it is always open. An admin can set them in Routing and hours.',

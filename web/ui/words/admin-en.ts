@@ -33,7 +33,7 @@ export const adminEn = {
   'nav.appearance': 'Widget appearance',
   'nav.routing': 'Routing and hours',
   'nav.sla': 'SLA',
-  'nav.mail': 'Email notifications',
+  'nav.mail': 'Email',
   'nav.reports': 'Reports',
   'tab.install': 'Installation',
   'tab.link': 'Chat link',
@@ -249,13 +249,15 @@ export const adminEn = {
   'teammate.create_invite_link': 'Create invite link',
   'teammate.email': 'Email address',
   'teammate.email_hint': "Optional. Used for invitations and password resets. Visitors don't see it.",
-  'teammate.email_off': 'Optional. To send invitations and password resets to this address, set up email first.',
+  'teammate.email_off':
+    'Optional. To send invitations and password resets to this address, connect a mailbox on the Email page.',
   'teammate.email_self_managed': 'Teammates with this role change their address in their own profile in the console.',
   'teammate.reset_off': "Password reset by email isn't active. Check the email settings, then save this form again.",
   'teammate.invite_by_email': 'Send the invitation by email',
   'teammate.send_invite': 'Send invitation',
   'teammate.email_link': 'Email a password link',
   'teammate.link_sent': 'A link to set a password was sent to {address}. It expires in 3 days.',
+  'teammate.not_emailed': "The link wasn't emailed:",
   'teammate.link_title': 'Password link for {name}',
   'teammate.link_hint':
     'Send this link to {name} so they can set a password. It can be used once and expires in 3 days.',
@@ -390,9 +392,6 @@ export const adminEn = {
   'hours.to': '{day}: end time',
   'hours.add': 'Add hours for {day}',
   'hours.clear': 'Remove business hours',
-  'hours.no_email':
-    'Email replies are off. Visitors who leave a message outside business hours see your reply only if they come back.',
-  'hours.set_up_email': 'Set up email',
 
   'canned.description': 'Save answers to common questions. Agents insert one by typing / and its shortcut.',
   'canned.new': 'New reply',

@@ -56,8 +56,6 @@ export const adminMailboxEn = {
   'mailbox.acknowledgment': 'Let rules acknowledge new emails',
   'mailbox.acknowledgment_hint':
     'A rule may send one text to an unverified sender. It repeats nothing that they wrote.',
-  'mailbox.missed_replies': 'Email missed chat replies from this mailbox',
-  'mailbox.missed_replies_hint': 'Visitors who leave their address get the replies that they have not read.',
   'mailbox.senders': 'Verify senders',
   'mailbox.senders_trusted': 'Senders are verified by {server}.',
   'mailbox.senders_unknown': 'No sender is verified yet. One email from outside shows which mail server checks them.',

@@ -49,8 +49,6 @@ export const adminMailboxZhCN: Record<keyof typeof adminMailboxEn, Word> = {
   'mailbox.quoting_hint': '所有收件人都在原邮件中时，回复会引用它。客服可以逐条更改。',
   'mailbox.acknowledgment': '允许规则发送收件确认',
   'mailbox.acknowledgment_hint': '规则可以向未验证的发件人发送一条回复，其中不会包含对方写的内容。',
-  'mailbox.missed_replies': '通过此邮箱发送未读的聊天回复',
-  'mailbox.missed_replies_hint': '留下邮箱的访客会通过邮件收到未读的回复。',
   'mailbox.senders': '验证发件人',
   'mailbox.senders_trusted': '发件人由 {server} 验证。',
   'mailbox.senders_unknown': '目前不会验证发件人。从外部发一封邮件，即可找到负责验证的邮件服务器。',

@@ -13,15 +13,6 @@ export const channelsEn = {
   'reply_window.used': 'No messages left. You can reply when the visitor writes again. Notes still work.',
   'reply_window.split': 'This text is too long for one message and will be split.',
   'reply_window.too_long': 'This text needs more messages than are left. Shorten it before sending.',
-  'reply_window.not_emailed':
-    "The visitor has left, and this reply won't be emailed. They see it only if they return. An admin can set up email notifications.",
-  'reply_window.no_address':
-    'The visitor has left without giving an email address. They see replies only if they return.',
-  'reply_window.unsubscribed':
-    'The visitor has left, and has unsubscribed from emails. They see replies only if they return.',
-  'reply_window.unconfirmed': 'The visitor has left. They get replies by email after they confirm their address.',
-  'reply_window.email_failed':
-    "The last reply couldn't be emailed. If the visitor's address is wrong, correct it, and the reply is sent again.",
   'template.choose': 'Choose a template',
   'template.send': 'Send follow-up template',
   'template.sent': 'The template can be sent once a day. See the conversation for its status.',
@@ -34,6 +25,8 @@ export const channelsEn = {
   'email.signature': 'Add signature',
   'email.quote': 'Quote the email from {address}',
   'email.remove': 'Remove {address}',
+  'email.new_tag': 'New',
+  'email.new_recipients': 'Joined with the email that you are answering: {address}',
   'email.invalid_tag': 'Invalid',
   'email.invalid_tag_hint': 'Enter a valid email address.',
   'email.invalid': 'Remove the invalid address before sending.',
@@ -104,6 +97,7 @@ export const channelsEn = {
   'delivery.until_sign_in': 'It will be sent after an admin signs in.',
   'delivery.failed': 'Not delivered.',
   'delivery.resend': 'Resend',
+  'delivery.failed_for': 'Not delivered to {address}.',
   'delivery.resend_to': 'Resend to {address}',
   'delivery.edit': 'Edit and resend',
   'delivery.resend_failed': "Couldn't resend this message.",

@@ -125,4 +125,9 @@ export const dialogsEn = {
     'Your open tickets return to the queue now. You get no new conversations until you turn this off.',
   'outage.search_slow': 'Still searching…',
   'outage.search_failed': "Couldn't search messages, so results may be incomplete.",
+  'filter.state': 'Status',
+  'filter.today': 'Today',
+  'filter.week': 'Last 7 days',
+  'filter.month': 'Last 30 days',
+  'filter.selected': 'selected',
 } satisfies Record<string, Word>

@@ -119,4 +119,9 @@ export const dialogsZhCN: Record<keyof typeof dialogsEn, Word> = {
   'seat.out_of_office_warning': '你处理中的工单会立即退回队列。结束休假前，不会再给你分配新对话。',
   'outage.search_slow': '仍在搜索…',
   'outage.search_failed': '暂时无法搜索消息，结果可能不完整',
+  'filter.state': '状态',
+  'filter.today': '今天',
+  'filter.week': '最近 7 天',
+  'filter.month': '最近 30 天',
+  'filter.selected': '已选',
 }

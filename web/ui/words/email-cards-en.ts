@@ -10,6 +10,15 @@ export const emailCardsEn = {
   'email_card.check_details':
     "The email failed its domain's DMARC check. Before you act on it, confirm it by phone or at an address that you know.",
   'email_card.without_customer': '{name}, the customer, was not on this email',
+  'email_card.new_author': 'New to this thread',
+  'email_card.customer': 'Customer',
+  'email_card.move': 'Move to a new ticket',
+  'email_card.move_failed': "Couldn't move this email.",
+  'email_card.moved': 'An email was moved to a new ticket.',
+  'email_card.open_ticket': 'Open ticket',
+  'email_card.forwarded_by_teammate': 'A teammate forwarded this email from {address}.',
+  'email_card.make_customer': 'Make them the customer',
+  'email_card.keep_teammate': 'Keep the teammate',
   'email_card.reply_all': 'Reply all',
   'email_card.forward': 'Forward',
   'email_card.side': 'Side conversation with {address}, without {name}',
@@ -60,4 +69,6 @@ export const emailCardsEn = {
   'filtered.code.junk': 'In the Junk folder',
   'filtered.code.spam': 'Spam',
   'filtered.code.other': 'Other reason',
+  'ticket.linked': 'Linked conversation {n}',
+  'ticket.original': 'Original conversation',
 } as const

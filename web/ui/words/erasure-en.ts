@@ -15,6 +15,23 @@ export const erasureEn = {
   'erasure.kept':
     'Customers who are only possibly the same person are not erased. Review them in the audit log afterward.',
   'erasure.done': "The customer's data was erased.",
+  'erasure.linked': {
+    one: "This includes 1 ticket that began with someone else's answer to an email of theirs{numbers}.",
+    other: "This includes {n} tickets that began with someone else's answer to an email of theirs{numbers}.",
+  },
+  'erasure.guest': {
+    one: "Their emails and address in 1 other customer's ticket are erased too{numbers}.",
+    other: 'Their emails and address in {n} tickets of other customers are erased too{numbers}.',
+  },
+  'erasure.archived': {
+    one: 'Archived emails stay unchanged in 1 of those tickets{numbers}.',
+    other: 'Archived emails stay unchanged in {n} of those tickets{numbers}.',
+  },
+  'erasure.numbers': ' ({numbers})',
   'erasure.other_threads':
-    "They get no more emails from other customers' threads. Emails already in those threads stay, with their address.",
+    "They get no more emails from other customers' tickets. What others wrote there may still name or quote them.",
+  'erasure.progress': {
+    one: 'Erasing: 1 conversation left. The erasure continues if you leave.',
+    other: 'Erasing: {n} conversations left. The erasure continues if you leave.',
+  },
 } satisfies Record<string, Word>

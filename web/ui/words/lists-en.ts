@@ -11,4 +11,6 @@ export const listsEn = {
   'transfer.at_capacity': 'at capacity',
   'transfer.away': 'away',
   'transfer.offline': 'offline',
+  'filter.remove': 'Remove filter: {name}',
+  'view.remove': 'Delete view',
 }

@@ -13,4 +13,6 @@ export const listsZhCN: Record<keyof typeof listsEn, string> = {
   'transfer.at_capacity': '已满',
   'transfer.away': '离开',
   'transfer.offline': '离线',
+  'filter.remove': '移除筛选条件：{name}',
+  'view.remove': '删除视图',
 }

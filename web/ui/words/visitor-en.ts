@@ -20,10 +20,13 @@ export const visitorEn = {
   'contact.forbidden': "Your role doesn't allow this.",
   'contact.failed': 'The request was rejected:',
   'contact.linking': 'Customers are still being linked after an upgrade or a restore. Try again in a few minutes.',
-  'contact.other_address': 'Replies to this ticket go to {address}. For another address, select Change customer.',
+  'contact.other_address':
+    'On this ticket, the customer has the address {address}. For another address, select Change customer.',
+  'contact.foreign': "Someone else's ticket",
   'contact.partial': "The customer's other details are temporarily unavailable.",
   'contact.suggestion': 'This may be {name}',
   'contact.suggestion_hint': "The details match, but that doesn't prove who is writing.",
+  'contact.merge': 'Merge customers',
   'contact.customer': 'Customer',
   'contact.this_ticket': 'This ticket',
   'contact.team': 'Team',
@@ -68,6 +71,8 @@ export const visitorEn = {
   'merge_tickets.other_customer':
     "These conversations have different customers. The customer of {source} won't get your replies in {target} unless you add them.",
   'merge_tickets.link_other_customer': 'These conversations have different customers.',
+  'merge_tickets.merge_customers': 'They are the same person: merge the customers too',
+  'merge_tickets.merge_customers_hint': "This only links the customers. You can undo it on the customer's page.",
   'merge_tickets.draft': 'Your unsent draft stays in {source}. Send or copy it first if you need it.',
   'merge_tickets.changed': 'The conversation has changed. Close this dialog, read it, and try again.',
   'merge_tickets.only_linked':
@@ -93,6 +98,7 @@ export const visitorEn = {
 
   'visitor.title': 'Visitor',
   'visitor.unverified': 'Unverified',
+  'visitor.not_signed_in': 'Not signed in',
   'visitor.offline': 'Offline',
   'visitor.visit_number': 'Visit {n}',
   'visitor.referrer': 'From {place}',

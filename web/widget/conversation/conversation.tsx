@@ -15,6 +15,7 @@ import { Header } from '../header.tsx'
 import { nextConversationAnchor, type ThreadAnchor, threadAt, unreadAnchor } from './anchor.ts'
 import { Composer, type Target } from './composer.tsx'
 import { ConnectionBanner } from './connection-banner.tsx'
+import { canChangeEmail, EmailRequest } from './email-request.tsx'
 import { ConversationMenu, EndedActions } from './ending.tsx'
 import { HandoffButton } from './handoff-button.tsx'
 import { Log } from './log.tsx'
@@ -68,10 +69,19 @@ export function ConversationScreen({
   const transcript = useTranscript(chat, state)
   const agent = conversation?.agent ?? null
   const bot = conversation?.bot
+  // For a control that is about to disappear. On a phone, focusing the composer would open the keyboard.
+  const moveFocus = () =>
+    ((!page.isFullScreen && field.current) || document.querySelector<HTMLElement>('.log'))?.focus()
   const handOff = () => {
     chat.handOff()
-    // The button is about to disappear. On a phone, focusing the composer would open the keyboard.
-    ;(page.isFullScreen ? document.querySelector<HTMLElement>('.log') : field.current)?.focus()
+    moveFocus()
+  }
+  const [isChangingEmail, setChangingEmail] = useState(false)
+  const changeEmail = () => setChangingEmail(true)
+  const finishChange = (email?: string) => {
+    if (email && email !== state.email) chat.about({ email }, true)
+    setChangingEmail(false)
+    moveFocus()
   }
   const team = state.site.teams.find(each => each.team === conversation?.team)
   // If the agent has no name, the title is already the site's name, so the subtitle does not repeat it.
@@ -113,6 +123,7 @@ export function ConversationScreen({
               transcript={transcript}
               hasEnded={hasEnded}
               onEarlier={onEarlier}
+              onChangeEmail={canChangeEmail(state) ? changeEmail : null}
             />
           )
         }
@@ -138,7 +149,15 @@ export function ConversationScreen({
         onTarget={onTarget}
         field={page.isFullScreen ? null : field}
         onPickFile={files.pick}
+        onChangeEmail={changeEmail}
       />
+      {isChangingEmail && canChangeEmail(state) && (
+        <EmailRequest
+          isAutomatic={state.site.emailsReplies === true}
+          onSave={finishChange}
+          change={{ email: state.email ?? '', onCancel: () => finishChange() }}
+        />
+      )}
       {conversation?.state === 'bot' && <HandoffButton onHandOff={handOff} />}
       {isStopped ? (
         <p class="network stopped" role="alert">

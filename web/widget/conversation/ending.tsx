@@ -1,11 +1,12 @@
 import type { ChatActions } from '../../protocol/actions.ts'
 import type { HostState } from '../../protocol/host.ts'
-import { bubble, clock, mail, more, save, stop } from '../../ui/action-icons.ts'
+import { bubble, clock, mail, more, pen, save, stop } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { useTranslator } from '../../ui/translator.ts'
 import type { Translator } from '../../ui/words.ts'
 import { preference, setPreference } from '../preferences.ts'
+import { changeWords } from './change-words.ts'
 import type { Transcript } from './use-transcript.ts'
 
 const BELL = 'M5 13.6V9a5 5 0 0 1 10 0v4.6l1.2 1.4H3.8ZM8.4 17.4h3.2'
@@ -17,8 +18,10 @@ export function ConversationMenu(props: {
   transcript: Transcript
   hasEnded: boolean
   onEarlier: () => void
+  /** Null unless the visitor has an address that they can change. */
+  onChangeEmail: (() => void) | null
 }) {
-  const { chat, transcript, hasEnded, onEarlier } = props
+  const { chat, transcript, hasEnded, onEarlier, onChangeEmail } = props
   const t = useTranslator()
   return (
     <MenuButton label={t('more')} icon={more}>
@@ -30,6 +33,11 @@ export function ConversationMenu(props: {
           {transcript.mail && (
             <MenuItem icon={mail} onPick={transcript.mail}>
               {t('end.mail')}
+            </MenuItem>
+          )}
+          {onChangeEmail && (
+            <MenuItem icon={pen} onPick={onChangeEmail}>
+              {changeWords(t).action}
             </MenuItem>
           )}
           <MenuItem icon={BELL} onPick={() => setPreference('muted', preference('muted') ? '' : '1', props.page)}>

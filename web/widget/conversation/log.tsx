@@ -38,6 +38,7 @@ interface LogProps {
   /** Gets the focus when a choice's button disappears. It is null on phones, where focusing would open the keyboard. */
   field: RefObject<HTMLTextAreaElement | null> | null
   onPickFile: () => void
+  onChangeEmail: () => void
 }
 
 export function Log(props: LogProps) {
@@ -128,13 +129,13 @@ export function Log(props: LogProps) {
       {isWaiting && (
         <QueuePosition
           state={state}
-          chat={chat}
           onEmail={saveEmail}
+          onChangeEmail={props.onChangeEmail}
           hasDelivered={thread.some(isDelivered)}
           isLongWait={isLongWait}
         />
       )}
-      {isAssigned && isLongWait && <LongWait state={state} chat={chat} onEmail={saveEmail} />}
+      {isAssigned && isLongWait && <LongWait state={state} onEmail={saveEmail} onChangeEmail={props.onChangeEmail} />}
       {isNewest && conversation && (state.canRate || conversation.rating) && conversation.state === 'ended' && (
         <Rating chat={chat} submitted={conversation.rating} canComment={!isEncrypted} />
       )}

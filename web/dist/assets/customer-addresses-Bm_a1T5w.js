@@ -1,0 +1,1 @@
+function e(e,t){let n=t?.verification===`failed`&&t.author,r=e.linked_addresses?.filter(e=>e!==n);return[e.to,...e.former_addresses??[],...r??[]]}export{e as t};

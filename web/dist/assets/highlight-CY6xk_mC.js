@@ -1,1 +1,0 @@
-import{A as e,Ar as t,pr as n}from"./console-kULkI3Xb.js";function r({text:r,query:i}){let[a,o,s]=e(r,i)??[r];return n(t,{children:[a,o&&n(`mark`,{children:o}),s]})}export{r as t};

@@ -1,1 +1,0 @@
-import{t as e}from"./code-BIFLMDDN.js";import{t}from"./sheet-DHw7uoa2.js";import{W as n,tt as r}from"./admin-Cw9WA9VA.js";function i({title:i,description:a,secret:o,onClose:s}){let c=n();return r(t,{title:c(i),onClose:s,children:[r(`p`,{children:c(a)}),r(e,{text:o,label:c(i)}),r(`p`,{class:`hint`,children:c(`common.shown_once`)})]})}export{i as t};

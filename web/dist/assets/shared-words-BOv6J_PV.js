@@ -1,0 +1,1 @@
+import{ot as e}from"./admin-DQgrQGn7.js";var t=()=>e();export{t};

@@ -1,1 +1,0 @@
-import{ot as e}from"./admin-Cw9WA9VA.js";var t=()=>e();export{t};

@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./console-JBTho23e.css","./template-dialog-D7K2SA0O.css"])))=>i.map(i=>d[i]);
-import{Jt as e,Xt as t,br as n,fr as r,or as i,xr as a}from"./console-kULkI3Xb.js";var o=r(()=>i(()=>import(`./template-dialog-Bw7YE8Xp.js`).then(e=>e.TemplateDialog),__vite__mapDeps([0,1]),import.meta.url));function s(){let{api:r}=t().desk,i=e().me.role===`viewer`,[o,s]=n([]);return a(()=>{i||r.get(`whatsapp-numbers`).then(e=>s(e.numbers),()=>{})},[r,i]),o}export{s as n,o as t};
