@@ -575,6 +575,7 @@ components:
         - ../proto/golden/client/client-about.json
         - ../proto/golden/client/client-about-empty.json
         - ../proto/golden/client/client-about-app.json
+        - ../proto/golden/client/client-about-form.json
     client_dismiss:
       name: dismiss
       payload:
@@ -1200,6 +1201,9 @@ components:
         channel:
           description: The channel that the visitor uses. Defaults to web.
           enum: [web, app]
+        form:
+          description: The facts are the visitor's form answers, which page data never replaces. Defaults to false.
+          type: boolean
     ask_dismiss:
       type: object
       required: [session, seq]
@@ -1479,7 +1483,7 @@ components:
             state:
               enum: [queued, sent, failed]
             reason:
-              enum: [window_closed, quota_used, unreachable, unsupported, account_off, expired, other]
+              enum: [window_closed, quota_used, unreachable, some_recipients, unsupported, account_off, unconfirmed, unsubscribed, expired, other]
             detail:
               type: string
             platform_id:
