@@ -21,7 +21,7 @@ from urllib.request import ProxyHandler, Request, build_opener
 GUIDE = Path(__file__).resolve().parent.parent / "docs/guides/generated-clients.md"
 VENV = Path(os.environ["EVERDESK_CACHE"], "tools/venv-clients")
 PYTHON_TOOLS = "openapi-generator-cli==7.26.0 openapi-spec-validator==0.9.0"
-NODE_TOOLS = "@hey-api/openapi-ts@0.95.0 typescript@5.9.3 tsx@4.23.18 @types/node@20"
+NODE_TOOLS = "tsx@4.23.18 @types/node@20"
 PASSWORD = "correct horse battery staple"
 RECEIPT = b"%PDF-1.4\n" + bytes(range(256)) * 1024
 TS_OPTIONS = "--noEmit --strict --skipLibCheck --target es2022 --module esnext --moduleResolution bundler"

@@ -3,7 +3,7 @@
 
 use crate::reports::departures::DepartureRow;
 use crate::reports::sla::SlaRow;
-use crate::session::channel::ChannelRow;
+use crate::session::channels::channel::ChannelRow;
 use crate::state::rows::*;
 use crate::{Changes, Rows, RowsError};
 use proto::codec::CodecError;
@@ -55,16 +55,16 @@ pub fn row(bytes: &[u8]) -> Result<(), CodecError> {
         WebhookRow, ItemRow, ResourceUsageRow, AuditRow, AuditChainRow, ArchivedRow, ObjectRow,
         AttachmentRow, ChunkRow, DailyUsageRow, UsageRow, StoredFileRow, EmailRow, EmailPreferencesRow, EmailProgressRow,
         EmailKeyRowV4, EmailKeyRow, LegacyEmailRow,
-        crate::session::outgoing::store::EmailQueueRow, crate::session::outgoing::store::EmailShardRow,
+        crate::session::channels::outgoing::store::EmailQueueRow, crate::session::channels::outgoing::store::EmailShardRow,
         RollupRow, AgentTimeRow, StatsRow, AgentAccessRow, InboxRow, QuarterHoursRow,
-        OutreachRow, BotRow, SlaRow, DepartureRow, ChannelRow, crate::session::thread::ThreadRow,
-        crate::session::carried::CarriedTicket, crate::session::open_thread::OpenThreadRow,
-        crate::session::ticket_state::TicketRow, crate::desk::ownership::OwnershipRow,
+        OutreachRow, BotRow, SlaRow, DepartureRow, ChannelRow, crate::session::channels::thread::ThreadRow,
+        crate::session::identity::carried::CarriedTicket, crate::session::channels::open_thread::OpenThreadRow,
+        crate::session::tickets::ticket_state::TicketRow, crate::desk::ownership::OwnershipRow,
         crate::session::experiments::ExperimentsRow,
-        crate::session::encrypted::EncryptedSessionRow,
-        crate::session::expiry::LastUseRow, crate::session::identity::IdentityRow,
-        crate::earlier::inherited::InheritedRow, crate::session::claims::ClaimsRow, crate::session::identity::KnownSenderRow,
-        crate::session::listed_last::ListedLastRow, crate::session::past_conversations::PastConversationRow,
+        crate::session::log::encrypted::EncryptedSessionRow,
+        crate::session::log::expiry::LastUseRow, crate::session::identity::proofs::IdentityRow,
+        crate::earlier::inherited::InheritedRow, crate::session::identity::claims::ClaimsRow, crate::session::identity::proofs::KnownSenderRow,
+        crate::session::identity::listed_last::ListedLastRow, crate::session::tickets::past_conversations::PastConversationRow,
         crate::desk::numbers::NumberRow, crate::reports::sla::SiteSlaRow,
         crate::reports::drilldown::DrilldownRow, crate::inbox::entry::InboxEntry,
         crate::reports::reopened::ReopenedStatsRow,

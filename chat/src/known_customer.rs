@@ -148,13 +148,15 @@ impl Values {
         let mut values = Values { attributes: BTreeMap::new(), contact: BTreeMap::new(), facts };
         // A merged session's details come with those of its target.
         for member in members.iter().filter(|member| !member.is_merged) {
+            // Lists show the attribute, so it must not replace the name that an earlier member has as a fact.
+            let is_named = values.contact.contains_key(NAME);
             for name in CONTACT_NAMES {
                 let value = member.attributes.get(name).or_else(|| member.facts.get(name));
                 if let Some(value) = value.filter(|value| !value.is_empty()) {
                     values.contact.entry(name.to_owned()).or_insert_with(|| value.clone());
                 }
             }
-            for (name, value) in &member.attributes {
+            for (name, value) in member.attributes.iter().filter(|(name, _)| !is_named || *name != NAME) {
                 values.attributes.entry(name.clone()).or_insert_with(|| value.clone());
             }
         }

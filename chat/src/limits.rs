@@ -124,8 +124,8 @@ pub const PROOFS_MAX: usize = 32;
 pub const MERGED_MAX: usize = 256;
 /// How many of a session's newest merged chats are read for their addresses.
 pub const MERGED_READ_MAX: usize = 32;
-/// How many attributes and facts a session's merged chats lend to it.
-pub(crate) const LENT_DETAILS_MAX: usize = ATTRIBUTES_MAX + FACTS_MAX;
+/// How many attributes and facts a session has from its merged chats.
+pub(crate) const LINKED_DETAILS_MAX: usize = ATTRIBUTES_MAX + FACTS_MAX;
 /// How long an identity proof can be reused after its first use, in milliseconds. This allows a retry when the first
 /// reply was lost.
 pub const PROOF_RETRY_MS: u64 = 60_000;
@@ -329,3 +329,7 @@ pub const IDENTIFIER_HOLDERS_MAX: usize = 16;
 pub const DIRECTORY_PAGE_MAX: usize = 256;
 /// Sessions that report their identifiers in one command, after an upgrade or a restore.
 pub const REPORTS_PER_COMMAND_MAX: usize = 200;
+/// How long other leaders wait for an email after its sender's last renewal.
+pub const LEASE_MS: u64 = 30_000;
+/// Attempts to send an email, or a channel's message or file, stop after this time.
+pub const GIVE_UP_MS: u64 = 86_400_000;

@@ -11,6 +11,9 @@ const NFKD: DecomposingNormalizerBorrowed<'static> = DecomposingNormalizerBorrow
 /// NFKC: joins letters with their accents, and replaces compatibility forms such as full-width letters.
 const NFKC: ComposingNormalizerBorrowed<'static> = ComposingNormalizerBorrowed::new_nfkc();
 
+/// The fewest digits of a phone number, without its prefixes.
+const PHONE_DIGITS_MIN: usize = 6;
+
 /// Normalizes the text to NFKC, which keeps accents: `ｃａｆé` becomes `café`.
 pub fn normalized(text: &str) -> Cow<'_, str> {
     NFKC.normalize(text)
@@ -61,13 +64,16 @@ pub fn find_name<'a>(names: impl Iterator<Item = &'a str> + Clone, name: &str) -
         .or_else(|| names.clone().find(|candidate| is_same(candidate, name)))
 }
 
-/// Like `folded`, but also removes separators inside numbers: `+49 170-12 34` becomes `+491701234`.
-pub fn folded_with_whole_numbers(text: &str) -> String {
+/// Like `folded`, but also removes the separators inside numbers, and the punctuation that people vary in names and
+/// IDs: `+49 170-12 34` becomes `+491701234`, and `O’Brien` becomes `obrien`.
+pub fn folded_without_separators(text: &str) -> String {
     let folded = folded(text);
     let mut out = String::with_capacity(folded.len());
     let mut rest = folded.as_str();
     while let Some(c) = rest.chars().next() {
-        out.push(c);
+        if !is_inside_name(c) && !",#_<>()\"".contains(c) {
+            out.push(c);
+        }
         rest = &rest[c.len_utf8()..];
         let after = rest.trim_start_matches(is_inside_number);
         if c.is_ascii_digit() && after.starts_with(|next: char| next.is_ascii_digit()) {
@@ -75,6 +81,47 @@ pub fn folded_with_whole_numbers(text: &str) -> String {
         }
     }
     out
+}
+
+/// Splits a search for customers into its terms. A phone number loses its prefix, so that it matches with any other.
+pub fn search_terms(text: &str) -> Vec<String> {
+    let term = |word: &str| {
+        let word = word.to_lowercase();
+        let word = word.strip_prefix("mailto:").or(word.strip_prefix("tel:")).unwrap_or(&word);
+        phone_term(word).unwrap_or_else(|| word.to_owned())
+    };
+    phone_term(text.trim()).map_or_else(|| text.split_whitespace().map(term).collect(), |phone| vec![phone])
+}
+
+fn phone_term(text: &str) -> Option<String> {
+    let text = folded_without_separators(text);
+    let digits = text.trim_start_matches('+').trim_start();
+    let has_plus = text.starts_with('+');
+    let local = digits.strip_prefix('0').filter(|local| is_phone_number(local));
+    national_number(digits, has_plus).or(local).map(str::to_owned)
+}
+
+/// Returns an international phone number without its country code and trunk prefix: `1701234567` for `+491701234567`
+/// or `00491701234567`. `digits` is what follows the plus sign.
+pub fn national_number(digits: &str, has_plus: bool) -> Option<&str> {
+    let digits = if has_plus { digits } else { digits.strip_prefix("00")? };
+    // No country code of ITU-T E.164 begins with another one, so its first two digits give its length.
+    let code_length = match digits.get(..2)?.parse::<u8>().ok()? {
+        0..=9 => return None,
+        10..=19 | 70..=79 => 1,
+        20 | 27 | 30..=34 | 36 | 39..=41 | 43..=49 | 51..=58 | 60..=66 | 81 | 82 | 84 | 86 | 90..=95 | 98 => 2,
+        _ => 3,
+    };
+    Some(digits.get(code_length..)?.trim_start_matches('0')).filter(|number| is_phone_number(number))
+}
+
+fn is_phone_number(digits: &str) -> bool {
+    digits.len() >= PHONE_DIGITS_MIN && digits.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// Whether this character is a hyphen or an apostrophe, as in `Anne-Marie O’Brien`.
+pub fn is_inside_name(c: char) -> bool {
+    matches!(c, '-' | '\u{2010}'..='\u{2013}' | '\'' | '’' | 'ʼ')
 }
 
 /// Whether this character is commonly used to group the digits of a number.
@@ -148,8 +195,33 @@ mod tests {
     #[test]
     fn folding_removes_separators_inside_numbers() {
         for text in ["+49 170 12-34", "+49 (170) 1234", "+49 170/1234", "+４９ １７０ １２３４"] {
-            assert_eq!(folded_with_whole_numbers(text), "+491701234", "{text}");
+            assert_eq!(folded_without_separators(text), "+491701234", "{text}");
         }
-        assert_eq!(folded_with_whole_numbers("Room 5 - B 6\n7"), "room 5 - b 6\n7");
+        assert_eq!(folded_without_separators("Room 5 - B 6\n7"), "room 5  b 6\n7");
+    }
+
+    #[test]
+    fn details_match_however_they_are_typed() {
+        let matches = |details: &str, typed: &str| {
+            let details = folded_without_separators(details);
+            search_terms(typed).iter().all(|term| details.contains(&folded_without_separators(term)))
+        };
+        for (details, typed) in [
+            ("+44 20 7946 0999", &["02079460999", "020 7946 0999", "0044 20 7946 0999", "+44 (0)20 7946 0999"][..]),
+            ("0171 7654321", &["+49 171 7654321", "(0171) 765-4321", "tel:+491717654321"]),
+            ("13900139000", &["+8613900139000", "（＋８６）139 0013 9000"]),
+            ("(202) 555-0147", &["+1 202 555 0147"]),
+            ("087 123 4567", &["+353 87 123 4567"]),
+            ("Sean O’Brien", &["O'Brien", "obrien", "O'Brien, Sean"]),
+            ("Anne-Marie", &["annemarie", "anne marie"]),
+            ("mia@home.example", &["<Mia@home.example>", "mailto:mia@home.example"]),
+            ("AB-10442", &["ab10442", "#AB_10442"]),
+        ] {
+            for typed in typed {
+                assert!(matches(details, typed), "{details}: {typed}");
+            }
+        }
+        assert!(!matches("13900139000", "+86 138 0013 9000") && !matches("Ryan Adams", "ana"));
+        assert!(!matches("user 7", "007"));
     }
 }

@@ -211,10 +211,15 @@ def test_the_route_has_no_timeout_and_gke_can_check_readiness():
     (route,) = of_kind(objects, "HTTPRoute")
     assert route["spec"]["rules"][0]["timeouts"] == {"request": "0s"}
     assert not of_kind(objects, "HealthCheckPolicy")
-    objects = render(httpRoute={**enabled, "requestTimeout": "", "gkeHealthCheck": True})
+    (route,) = of_kind(render(httpRoute={**enabled, "requestTimeout": ""}), "HTTPRoute")
+    assert "timeouts" not in route["spec"]["rules"][0]
+    objects = render(httpRoute={**enabled, "gkeHealthCheck": True})
+    (backend,) = of_kind(objects, "GCPBackendPolicy")
+    assert backend["spec"]["default"] == {"timeoutSec": 3600}
     (route,), (policy,) = of_kind(objects, "HTTPRoute"), of_kind(objects, "HealthCheckPolicy")
     assert "timeouts" not in route["spec"]["rules"][0]
     assert policy["spec"]["default"]["config"]["httpHealthCheck"]["requestPath"] == "/health/ready"
+    assert backend["spec"]["targetRef"] == policy["spec"]["targetRef"]
     assert policy["spec"]["targetRef"]["name"] == route["spec"]["rules"][0]["backendRefs"][0]["name"]
 
 

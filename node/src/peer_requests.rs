@@ -42,6 +42,7 @@ use node_services::appearance::last_known::{self, LastAppearanceRequest};
 use node_services::automation::preview::{self, RulePreviewRequest};
 use node_services::automation::{self, RuleDigestsRequest};
 use node_services::health::peer_watch::ClockRequest;
+use node_services::http::idempotency_holder::ProcessRequest;
 use node_services::plugins::FilterRequest;
 use node_sockets::calls::agents::{self, LoginsRequest, SeatRequest};
 use node_sockets::calls::ask::UNSUPPORTED_TEXT;
@@ -116,6 +117,7 @@ handlers! {
     ReplicasRequest => |_| Ok(ReplicaState::all(node)),
     ReplicaReportRequest => |request| read(node, move |node| Ok(replica_report(node, request.shard))).await,
     ClockRequest => |_| Ok(cluster::shard::now_ms()),
+    ProcessRequest => |request| Ok(request.may_be_running(node)),
     WarningsRequest => |_| Ok(warnings::all()),
     BrokenMailboxesRequest => |_| Ok(node_channels::email::outages::sentences()),
     EncoderRequest => |_| Ok(node_bots::encoder::status()),

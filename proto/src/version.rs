@@ -81,12 +81,18 @@ features! {
     Outbox = 7,
     /// Teams, seats, webhooks and connectors are written only if they are unchanged since they were read.
     ConditionalUpdates = 7,
-    /// A bounce marks only the recipients that it names.
+    /// A bounce marks only the recipients that it names, and a second email does not prevent an acknowledgment.
     EmailDetails = 7,
     /// An email joins the thread that it cites, whoever wrote it, and can be moved to a new ticket.
     OpenThreads = 7,
     /// The directory knows the threads in which an address wrote, and those that arose from a session.
-    GuestEmails = 7,
+    ParticipantEmails = 7,
+    /// Until an invited agent has joined, someone with the same role can create their link or lower their role.
+    PeerInvitations = 7,
+    /// An API key records its creator, and is revoked when they are removed.
+    KeyCreators = 7,
+    /// Spam and merged conversations are not counted as opened, and agents get the messages that waited for them.
+    ReportCorrections = 7,
 }
 
 /// The versions that a build supports, both ends included.

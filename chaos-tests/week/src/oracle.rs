@@ -325,7 +325,8 @@ impl Ticket {
         match presence {
             Presence::Working => false,
             Presence::OutOfOffice | Presence::Removed => true,
-            Presence::Offline if self.medium == Medium::Chat || now_ms - since_ms >= 4 * DAY_MS => true,
+            Presence::Offline | Presence::Away if self.medium == Medium::Chat => true,
+            Presence::Offline if now_ms - since_ms >= 4 * DAY_MS => true,
             Presence::Offline | Presence::Away => {
                 self.unattended_ms + TOLERANCE_MS >= self.patience_ms() || is_at_risk && self.unattended_ms > 0
             }

@@ -17,6 +17,7 @@ use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{Mail, TokenHash};
 use proto::model::desk::SeatState;
 use proto::model::ownership::OwnerRequest;
+use proto::version::Feature;
 
 /// A cached agent: the main row and, since version 2, a second row for logins and access.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -143,6 +144,7 @@ impl Shard {
             )));
         }
         let is_new = agent.state != state;
+        let goes_away = is_new && state == SeatState::Away;
         agent.change().state = state;
         agent.change().version += u64::from(is_new);
         let (site, state, version) = (agent.site, seat_state(&agent), agent.version);
@@ -153,7 +155,18 @@ impl Shard {
             self.work.effect(Effect::AgentSessions { agent: id, version });
         }
         self.work.mail(Mail::AgentState { site, agent: id, state });
+        if goes_away {
+            self.requeue_unanswered_chats(rows, id)?;
+        }
         Ok(Reply::Done)
+    }
+
+    /// Call this only when the agent goes away, so that a chat that they take while away stays theirs.
+    fn requeue_unanswered_chats(&mut self, rows: &dyn Rows, id: AgentId) -> Result<(), ApplyError> {
+        if self.work.has(Feature::DeskDefaults) {
+            self.agent_request(rows, id, OwnerRequest::RequeueUnansweredChat)?;
+        }
+        Ok(())
     }
 
     /// Adds an offer from the desk, which expires at `until_ms`.
@@ -196,6 +209,7 @@ impl Shard {
                 self.record_agent_activity(rows, id)?;
                 // The agent may have reported another state to the desk in the meantime, so send the final one.
                 self.work.mail(Mail::AgentState { site, agent: id, state });
+                self.requeue_unanswered_chats(rows, id)?;
             }
             return self.bump_version(rows, id, session, [offer, u64::from(missed)]);
         }

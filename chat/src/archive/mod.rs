@@ -10,8 +10,8 @@ use crate::apply::Shard;
 use crate::archive::orphans::journal_object;
 use crate::limits::{ARCHIVE_EVENTS_MAX, ARCHIVE_RANGES_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
-use crate::session::event_log::event_bytes;
-use crate::session::history::{self, HistoryRange};
+use crate::session::log::event_log::event_bytes;
+use crate::session::log::history::{self, HistoryRange};
 use crate::session::{self, Session};
 use crate::state::cache::DirtyState;
 use crate::state::keys;
@@ -381,7 +381,7 @@ impl Shard {
                 return Ok(None);
             }
             let last = history::read(rows, id, &session.log, HistoryRange::Latest, 1, usize::MAX)?;
-            if last.events.iter().any(|event| event.ts_ms >= before_ms) || self.has_guests(rows, session)? {
+            if last.events.iter().any(|event| event.ts_ms >= before_ms) || self.has_participant_emails(rows, session)? {
                 return Ok(None);
             }
             Ok(Some(ArchivableRange { after: archived, upto: head }))

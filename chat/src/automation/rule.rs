@@ -33,6 +33,7 @@ pub struct Rule {
 
 /// What a rule needs to know about its site.
 pub trait RuleSite {
+    /// The name that visitors see.
     fn name(&self) -> Option<String>;
     /// The name that visitors see.
     fn agent_name(&self, agent: AgentId) -> Option<String>;
@@ -46,7 +47,9 @@ impl Rule {
     /// It then runs only if it [fits the business hours](Self::fits_hours).
     pub fn due_ms(&self, context: &RuleContext) -> Option<u64> {
         let due_ms = context.due_ms(self.trigger, self.after_ms)?;
-        (context.anchor_ms >= self.since_ms && context.matches(&self.conditions)).then_some(due_ms)
+        // Further messages of a waiting customer belong to the same breach.
+        let is_repeat = self.trigger == AutomationTrigger::SlaBreached && context.run_during_wait.contains(&self.name);
+        (!is_repeat && context.anchor_ms >= self.since_ms && context.matches(&self.conditions)).then_some(due_ms)
     }
 
     /// A rule with a condition on business hours never fits a context without them.
@@ -69,6 +72,11 @@ impl Rule {
     /// Whether the caller must add the ticket number to the context, after the business hours.
     pub fn needs_number(&self, context: &RuleContext, now_ms: u64) -> bool {
         self.fits_hours(context) && self.fills_soon(TICKET_NUMBER, context, now_ms)
+    }
+
+    /// Whether the caller must read the site's name before it builds the actions.
+    pub fn needs_site_name(&self, context: &RuleContext, now_ms: u64) -> bool {
+        self.fits_hours(context) && self.fills_soon("site", context, now_ms)
     }
 
     fn fills_soon(&self, variable: &str, context: &RuleContext, now_ms: u64) -> bool {

@@ -71,7 +71,7 @@ impl Shard {
             }
             EmailChange::Retry { session, number } if has_outbox => self.retry_failed_email(rows, session, number),
             EmailChange::Retry { session, number } => self.resolve_dead_email(rows, session, number, true),
-            EmailChange::Discard { session, number } if has_outbox => Ok(self.discard_failed_email(session, number)),
+            EmailChange::Discard { session, number } if has_outbox => self.discard_failed_email(rows, session, number),
             EmailChange::Discard { session, number } => self.resolve_dead_email(rows, session, number, false),
             EmailChange::Bounced(bounced) if has_outbox => self.record_bounce(rows, *bounced),
             EmailChange::Bounced(bounced) => self.email_bounced(rows, *bounced),

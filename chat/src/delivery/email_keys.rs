@@ -6,7 +6,7 @@ use crate::apply::Shard;
 use crate::earlier::OldFeature;
 use crate::limits::{EMAIL_SECRET_BYTES, TRANSCRIPTS_UNLIMITED_MAX};
 use crate::outcome::ApplyError;
-use crate::session::merge::EMAIL;
+use crate::session::identity::merge::EMAIL;
 use crate::state::cache::MemorySize;
 use crate::state::keys;
 use crate::state::rows::{self, EmailKeyRow, EmailKeyRowV4, EmailPreferencesRow, LegacyEmailRow, Rows, corrupt};

@@ -5,7 +5,7 @@
 use crate::apply::Shard;
 use crate::limits::{FEED_BLOCK, FEED_ENTRIES_RETAINED, FEED_SCAN_MAX};
 use crate::outcome::ApplyError;
-use crate::session::history::HistoryRange;
+use crate::session::log::history::HistoryRange;
 use crate::state::checkpointed::{Checkpoint, Checkpointed, Size};
 use crate::state::keys;
 use crate::state::rows::{self, FeedBlockRow, FeedEntryRow, Rows, corrupt};
@@ -231,7 +231,7 @@ impl Shard {
                 }
                 let FeedEntryRow { session, seq, .. } = entry;
                 let (visitor, event) = self.next_event(rows, &mut ahead, session, seq)?;
-                bytes += crate::session::event_log::event_bytes(&event);
+                bytes += crate::session::log::event_log::event_bytes(&event);
                 page.items.push(FeedItem { number, session, visitor, event: (*event).clone() });
             }
             page.next = number;

@@ -78,7 +78,9 @@ impl Shard {
         }
         let ticket = ctx.desk.change().allocate_ticket();
         let need = ctx.desk.need(routing, session, ctx.work.version);
-        ctx.work.tally(Scope::of_team(site, session, need.team), Tally::Opened);
+        if !ctx.work.has(proto::version::Feature::ReportCorrections) {
+            ctx.work.tally(Scope::of_team(site, session, need.team), Tally::Opened);
+        }
         ctx.work.report_route(session, conversation, routing, need.team);
         ctx.begin(session, RequestRow::new(conversation, 0, need, ticket), routing);
         before.map_or(Ok(()), |request| ctx.fill_freed_seat(&request))?;

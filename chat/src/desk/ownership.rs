@@ -15,6 +15,7 @@ use proto::log::command::Mail;
 use proto::model::desk::{Channel, RoutingRequest, SeatState};
 use proto::model::ownership::{Load, OwnerRequest, OwnershipChange, OwnershipRules};
 use proto::testing::mutants::Mutant;
+use proto::version::Feature;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How often the desk checks for absent owners while an agent is online.
@@ -343,6 +344,7 @@ impl DeskContext<'_> {
     }
 
     /// Treats a chat as live again. If its agent has been offline for too long, it returns to the queue at once.
+    /// So does an unanswered one whose agent is away.
     fn return_to_slot(&mut self, session: SessionId, conversation: u64, agent: AgentId) {
         self.desk.change().put_ticket(session, None);
         self.note(session, conversation, 2);
@@ -351,6 +353,11 @@ impl DeskContext<'_> {
         let offline_ms = offline.map_or(0, |seat| self.work.clock_ms.saturating_sub(seat.offline_since_ms));
         if (1..=offline_ms).contains(&self.desk.rules.requeue_ms) {
             self.work.mail(Mail::ToOwned { session, conversation, agent, request: OwnerRequest::RequeueChat });
+        }
+        let is_away = self.desk.seats.get(&agent).is_some_and(|seat| seat.state == SeatState::Away);
+        if is_away && self.work.has(Feature::DeskDefaults) {
+            let request = OwnerRequest::RequeueUnansweredChat;
+            self.work.mail(Mail::ToOwned { session, conversation, agent, request });
         }
     }
 

@@ -1,4 +1,4 @@
-//! Passes a user's new email address to their threads, such as the tickets that an integration created for them.
+//! Passes a customer's new email address to their threads, such as the tickets that an integration created for them.
 //! Invariant: replies never move to an address that a visitor has only typed.
 
 use super::store::{Key, Section};

@@ -6,7 +6,7 @@ use crate::apply::Shard;
 use crate::limits::MERGED_READ_MAX;
 use crate::outcome::{ApplyError, Reply};
 use crate::recipient::recipient;
-use crate::session::claims::Writer;
+use crate::session::identity::claims::Writer;
 use crate::session::{self, Session};
 use crate::state::rows::Rows;
 use crate::state::state_hash::Note;
@@ -32,21 +32,26 @@ impl Writer {
     fn of(command: &Command) -> Writer {
         let pair = |name: &String, value: &Option<String>| Some((name.clone(), value.clone()?));
         // That leaves the confirmation page, because bots, plug-ins and rules set only a conversation's attributes.
-        let mut writer = Writer { basis: Basis::Confirmed, entered: Vec::new() };
+        let mut writer = Writer { basis: Basis::Confirmed, entered: Vec::new(), is_account: false };
         match command {
             Command::Customer { change, .. } => {
                 if let CustomerChange::Set { by, values, .. } | CustomerChange::SetShared { by, values } = &**change {
                     writer.basis = basis_of(*by, REST_DEVICE);
                     writer.entered = values.iter().filter_map(|(name, value)| pair(name, value)).collect();
+                    writer.is_account = writer.entered.iter().any(|(name, _)| name == "user");
                 }
             }
             Command::Import { change, .. } => {
                 if let ImportChange::Customer { details, is_verified, .. } = &**change {
-                    writer = Writer { basis: Basis::Site { is_verified: *is_verified }, entered: details.clone() };
+                    writer.basis = if *is_verified { Basis::Site { is_verified: true } } else { Basis::Typed };
+                    writer.entered.clone_from(details);
                 }
             }
             Command::Act { from, device, act: Act::Attribute { name, value, .. }, .. } => {
-                writer = Writer { basis: basis_of(*from, device), entered: Vec::from_iter(pair(name, value)) };
+                writer.basis = basis_of(*from, device);
+                writer.entered.extend(pair(name, value));
+                // Only a token writes this basis.
+                writer.is_account = writer.basis == Basis::Site { is_verified: false };
             }
             _ => {}
         }
@@ -92,7 +97,10 @@ impl Shard {
         }
         let work = &mut self.work;
         let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(()) };
-        let origins = guard.origins_after(&writer, &before, work.clock_ms);
+        let mut origins = guard.origins_after(&writer, &before, work.clock_ms);
+        if let Some((name, earlier)) = guard.replaced_address(&writer, &before) {
+            guard.change().keep_address(work, name, earlier, &mut origins);
+        }
         if origins != guard.origins.get() {
             work.journal.note_bytes(Note::Identity, u64::from(guard.site.0), &proto::codec::encode_bare(&origins));
             guard.change().origins.set(origins);
@@ -202,10 +210,10 @@ impl Session {
         }
     }
 
-    /// Moves a user's tickets to the address that the site or a teammate has given them.
+    /// Moves a customer's tickets to the address that the site or a teammate has given them, or back to the sender's.
     fn readdress_mail(&self, identifiers: &Identifiers, before: Option<&str>, claims: &[Claim]) -> Option<Mail> {
-        let before = before.filter(|_| identifiers.source == Source::User)?;
-        let is_vouched = |claim: &Claim| matches!(claim.basis, Basis::Agent | Basis::Site { .. });
+        let before = before.filter(|_| identifiers.source != Source::Anonymous)?;
+        let is_vouched = |claim: &Claim| matches!(claim.basis, Basis::Agent | Basis::Site { .. } | Basis::Sender(_));
         let after = recipient(claims, false, &[]).filter(|after| is_vouched(after) && !after.is_address(before))?;
         let normalized = |address: &str| address.trim_ascii().to_ascii_lowercase();
         let change = Box::new(AddressChange { before: normalized(before), after: normalized(&after.text) });

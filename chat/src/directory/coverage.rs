@@ -21,7 +21,7 @@ pub struct Coverage {
     /// Other people's tickets that began with an answer to an email of a covered session. Each follows that session.
     pub linked: Vec<SessionId>,
     /// Other customers' threads in which the person wrote or received an email. Only those emails are covered.
-    pub guest_in: Vec<SessionId>,
+    pub participant_in: Vec<SessionId>,
 }
 
 impl Coverage {
@@ -43,7 +43,7 @@ pub struct CoverageSearch {
 #[derive(Debug)]
 enum Step {
     Threads { parent: SessionId, after: Option<SessionId> },
-    Related { is_guest: bool, keys: Vec<u128>, after: Option<(u128, SessionId)> },
+    Related { is_participant: bool, keys: Vec<u128>, after: Option<(u128, SessionId)> },
 }
 
 impl CoverageSearch {
@@ -60,7 +60,7 @@ impl CoverageSearch {
     pub fn whole(tree: &Tree, members: &[SessionId], merged: &[SessionId]) -> CoverageSearch {
         let mut search = CoverageSearch { follows_links: true, ..CoverageSearch::own(members, merged) };
         search.follow(&[merged, members].concat());
-        if !Mutant::ErasureSkipsGuests.is_on() {
+        if !Mutant::ErasureSkipsParticipants.is_on() {
             search.look_up(true, &trusted_addresses(tree, members));
         }
         search
@@ -86,13 +86,13 @@ impl CoverageSearch {
                 self.follow(&page);
                 self.found.threads.extend(page);
             }
-            (Some(Step::Related { is_guest, keys, .. }), DirectoryAnswer::Related(page)) => {
+            (Some(Step::Related { is_participant, keys, .. }), DirectoryAnswer::Related(page)) => {
                 if let Some(last) = page.get(DIRECTORY_PAGE_MAX - 1) {
-                    self.steps.push_front(Step::Related { is_guest, keys, after: Some(*last) });
+                    self.steps.push_front(Step::Related { is_participant, keys, after: Some(*last) });
                 }
                 let threads = page.into_iter().map(|(_, thread)| thread);
-                if is_guest {
-                    self.found.guest_in.extend(threads);
+                if is_participant {
+                    self.found.participant_in.extend(threads);
                 } else {
                     let new: Vec<SessionId> = threads.filter(|thread| self.seen.insert(*thread)).collect();
                     self.follow(&new);
@@ -104,13 +104,13 @@ impl CoverageSearch {
         }
     }
 
-    /// The number of sessions so far, without those in which the person is a guest.
+    /// The number of sessions so far, without those in which the person is a participant.
     pub fn count(&self) -> usize {
         self.seen.len()
     }
 
     pub fn finish(mut self) -> Coverage {
-        self.found.guest_in.retain(|thread| self.seen.insert(*thread));
+        self.found.participant_in.retain(|thread| self.seen.insert(*thread));
         self.found
     }
 
@@ -121,8 +121,8 @@ impl CoverageSearch {
         }
     }
 
-    fn look_up(&mut self, is_guest: bool, keys: &[u128]) {
-        let step = |keys: &[u128]| Step::Related { is_guest, keys: keys.to_vec(), after: None };
+    fn look_up(&mut self, is_participant: bool, keys: &[u128]) {
+        let step = |keys: &[u128]| Step::Related { is_participant, keys: keys.to_vec(), after: None };
         self.steps.extend(keys.chunks(DIRECTORY_PAGE_MAX).map(step));
     }
 }

@@ -142,7 +142,7 @@ impl Shard {
             } else {
                 self.report_v6(rows, *id, is_open)?;
             }
-            self.report_guests(rows, *id)?;
+            self.report_participants(rows, *id)?;
             self.convert_email_settings(rows, *id)?;
             let mail = |session: &Session| {
                 let thread = session.link.thread()?;

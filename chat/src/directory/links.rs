@@ -17,11 +17,6 @@ impl Node {
     pub(super) fn thread_of(&self) -> Option<SessionId> {
         self.parent.filter(|(_, kind)| *kind == LinkKind::Thread).map(|(parent, _)| parent)
     }
-
-    /// The lowest becomes the root.
-    fn rank(&self) -> (bool, Source) {
-        (self.identifiers.merged_into.is_some(), self.identifiers.source)
-    }
 }
 
 fn trusted(tree: &[Placed], kind: IdentifierKind) -> Vec<u128> {
@@ -54,9 +49,36 @@ impl Editor<'_> {
         self.join(&lower, &upper, LinkKind::Staff)
     }
 
+    /// Applies `DirectoryChange::Link`. The caller has chosen whose details are kept, so a known customer yields only to
+    /// a user.
+    pub(super) fn merge(&mut self, session: SessionId, parent: SessionId) -> Refusal {
+        let lower = self.read().tree(session)?;
+        let upper = self.read().tree(parent)?;
+        let (is_merged, source) = self.rank(&upper);
+        let is_known = source != Source::Anonymous || !trusted(&upper, IdentifierKind::Email).is_empty();
+        if self.has_claims && is_known && !is_merged && self.rank(&lower).1 != Source::User {
+            return self.attach(&lower, &upper, LinkKind::Staff);
+        }
+        self.join(&lower, &upper, LinkKind::Staff)
+    }
+
+    /// The customer with the lowest provides the root. From version 7, every member's source counts, so that a later match
+    /// does not replace the root that a merge has kept.
+    fn rank(&self, tree: &[Placed]) -> (bool, Source) {
+        let root = &tree[0].node.identifiers;
+        let members = tree.iter().map(|member| &member.node.identifiers);
+        let counted = members.filter(|one| self.has_claims && one.merged_into.is_none());
+        (root.merged_into.is_some(), counted.map(|one| one.source).fold(root.source, Ord::min))
+    }
+
     /// Puts the root of `lower` under that of `upper`, or the other way around if it ranks higher.
     fn join(&mut self, lower: &[Placed], upper: &[Placed], kind: LinkKind) -> Refusal {
-        let (lower, upper) = if lower[0].node.rank() < upper[0].node.rank() { (upper, lower) } else { (lower, upper) };
+        let (lower, upper) = if self.rank(lower) < self.rank(upper) { (upper, lower) } else { (lower, upper) };
+        self.attach(lower, upper, kind)
+    }
+
+    /// Puts the root of `lower` under that of `upper`.
+    fn attach(&mut self, lower: &[Placed], upper: &[Placed], kind: LinkKind) -> Refusal {
         let (child, root) = (lower[0].session, upper[0].session);
         if child == root {
             return Ok(None);
@@ -81,7 +103,7 @@ impl Editor<'_> {
         Ok(None)
     }
 
-    /// Has the members choose their recipients again. Only a staff link lends an address.
+    /// Has the members choose their recipients again. Only a staff link provides an address.
     fn recheck(&mut self, tree: &[Placed], except: Option<SessionId>) {
         let has_staff_link = tree.iter().any(|member| matches!(member.node.parent, Some((_, LinkKind::Staff))));
         if self.has_claims && has_staff_link && !Mutant::RecheckLost.is_on() {
@@ -235,6 +257,7 @@ impl Editor<'_> {
             true => self.rematch(&tree)?,
             false => self.find_matches(session, &[])?,
         }
+        self.pass_on_addresses(session)?;
         // A restore discards mail, and then has every session report again.
         let blocked_ms = self.read().node(self.read().root(session)?)?.blocked_ms;
         self.mails
@@ -292,13 +315,56 @@ impl Editor<'_> {
         Ok(false)
     }
 
+    /// The users among `holders` for whom this is a further address, if it is the main one of another user. It then
+    /// links nobody to them.
+    fn superseded(&self, one: Identifier, holders: &[SessionId]) -> Result<Vec<SessionId>, ApplyError> {
+        let mut further = Vec::new();
+        if !self.has_claims || one.kind != IdentifierKind::Email || holders.len() < 2 {
+            return Ok(further);
+        }
+        let mut is_main = false;
+        for &holder in holders {
+            let identifiers = self.read().node(holder)?.identifiers;
+            if identifiers.source == Source::User && identifiers.main_address() == Some(one.hash) {
+                is_main = true;
+            } else if identifiers.source == Source::User {
+                further.push(holder);
+            }
+        }
+        Ok(if is_main { further } else { Vec::new() })
+    }
+
+    /// After a user's report, moves those who match one of its addresses to the user whose main address it is.
+    fn pass_on_addresses(&mut self, session: SessionId) -> Result<(), ApplyError> {
+        let identifiers = self.read().node(session)?.identifiers;
+        if !self.has_claims || identifiers.source != Source::User {
+            return Ok(());
+        }
+        for one in identifiers.list.into_iter().filter(|one| one.is_trusted && one.kind == IdentifierKind::Email) {
+            for user in self.superseded(one, &self.candidates(one, &[])?)? {
+                let tree = self.read().tree(user)?;
+                let has_match =
+                    tree.iter().any(|member| member.session != user && member.node.identifiers.list.contains(&one));
+                if has_match && !self.read().is_sealed(tree[0].session)? {
+                    self.recheck(&tree, None);
+                    self.rematch(&tree)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
     fn find_matches(&mut self, session: SessionId, former: &[Placed]) -> Result<(), ApplyError> {
         for one in self.read().node(session)?.identifiers.list.into_iter().filter(|one| one.is_trusted) {
             let holders = self.candidates(one, former)?;
             if self.has_claims && one.kind == IdentifierKind::Phone && self.has_several_owners(session, &holders)? {
                 continue;
             }
-            for holder in holders.into_iter().filter(|holder| *holder != session) {
+            let superseded = self.superseded(one, &holders)?;
+            if superseded.contains(&session) {
+                continue;
+            }
+            for holder in holders.into_iter().filter(|holder| *holder != session && !superseded.contains(holder)) {
                 let (own, other) = (self.read().root(session)?, self.read().root(holder)?);
                 if own == other {
                     continue;

@@ -54,7 +54,7 @@ impl Shard {
         let refusal = self.edit_directory(rows, site, |editor| match change {
             DirectoryChange::Import(link) => editor.link_imported(&link),
             DirectoryChange::Pin(pin) => editor.pin(&pin),
-            DirectoryChange::Link { session, parent } => editor.link(session, parent),
+            DirectoryChange::Link { session, parent } => editor.merge(session, parent),
             DirectoryChange::Unlink { session } => editor.unlink(session),
             DirectoryChange::Block { session, until_ms } => editor.block(session, until_ms).map(|()| None),
             DirectoryChange::Seal { root } => editor.seal(root),

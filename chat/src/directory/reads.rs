@@ -8,7 +8,8 @@ use crate::limits::{CUSTOMER_MEMBERS_MAX, DIRECTORY_PAGE_MAX, IDENTIFIER_HOLDERS
 use crate::outcome::ApplyError;
 use crate::state::rows::Rows;
 use proto::ids::{SessionId, SiteId};
-use proto::model::directory::{DirectoryAnswer, DirectoryQuery, Member, Tree};
+use proto::model::directory::{DirectoryAnswer, DirectoryQuery, LinkKind, Member, Tree};
+use std::collections::BTreeMap;
 
 impl Shard {
     /// Answers a query. Only the first `DIRECTORY_PAGE_MAX` entries of its list count.
@@ -78,7 +79,7 @@ impl Reader<'_> {
     }
 
     fn describe(self, session: SessionId) -> Result<Tree, ApplyError> {
-        let tree = self.tree(session)?;
+        let tree = in_order_of_precedence(self.tree(session)?);
         let (sealed_ms, blocked_until_ms) = (self.sealed_ms(tree[0].session)?, tree[0].node.blocked_ms);
         let member = |Placed { session, node, .. }| Member {
             session,
@@ -123,4 +124,18 @@ impl Reader<'_> {
         }
         Ok(found)
     }
+}
+
+/// Puts the members that a merge has added after those that the customer had, whose details take precedence. Each still
+/// follows its parent.
+fn in_order_of_precedence(mut tree: Vec<Placed>) -> Vec<Placed> {
+    let mut merges: BTreeMap<SessionId, usize> = BTreeMap::new();
+    for member in &tree {
+        let count = member.node.parent.map_or(0, |(parent, kind)| {
+            merges.get(&parent).copied().unwrap_or(0) + usize::from(kind == LinkKind::Staff)
+        });
+        merges.insert(member.session, count);
+    }
+    tree.sort_by_key(|member| merges[&member.session]);
+    tree
 }

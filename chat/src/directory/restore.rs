@@ -6,7 +6,7 @@
 use super::identifiers::identifier_kind;
 use super::store::{Directory, DirectoryRow, Editor, Key, Section};
 use crate::outcome::ApplyError;
-use crate::session::channel::LinkState;
+use crate::session::channels::channel::LinkState;
 use crate::state::checkpointed::{Checkpoint, Checkpointed};
 use crate::state::keys;
 use crate::state::kinds::Kind;
@@ -129,7 +129,7 @@ impl LiveSessions {
         }
         let mut checkpoint = Checkpoint::default();
         directory.save(&mut checkpoint);
-        // The threads report their guests and originals again.
+        // The threads report their participants and originals again.
         let related = [Kind::Directory as u8, Section::Related as u8];
         rows::each(rows, "directory", &related, usize::MAX, |key, _: DirectoryRow| {
             checkpoint.changes.push((key.to_vec(), None));

@@ -44,7 +44,7 @@ pub(crate) enum Section {
     Scan = 9,
     /// The key is 0 and a session, in the session's shard. Under `NO_SITE`, both parts are 0.
     LastSeal = 10,
-    /// The key is the hash of a guest's address or the session from which a thread arose, and that thread.
+    /// The key is the hash of a participant's address or the session from which a thread arose, and that thread.
     Related = 22,
     /// The key is a thread and a key that it has reported for `Related`, in the thread's shard.
     Reported = 24,

@@ -1,8 +1,8 @@
 //! Decides who takes part in a thread up to format version 6, when only participants could write there.
 //! Invariant: after its first email, an unverified email adds no participant.
 
-use crate::session::audience::is_on;
-use crate::session::ticket_state::TicketState;
+use crate::session::channels::audience::is_on;
+use crate::session::tickets::ticket_state::TicketState;
 use proto::model::thread::EmailHeaders;
 use std::collections::BTreeSet;
 

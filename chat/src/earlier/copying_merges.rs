@@ -6,7 +6,7 @@ use crate::earlier::OldFeature;
 use crate::limits::{ATTRIBUTES_MAX, FACTS_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::Session;
-use crate::session::merge::{EMAIL, MergeInitiator};
+use crate::session::identity::merge::{EMAIL, MergeInitiator};
 use crate::state::rows::{AttributeRow, Rows};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{DetailName, MergedData};

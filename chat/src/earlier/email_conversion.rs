@@ -2,9 +2,10 @@
 //! Invariant: each leaves once. A sealed one keeps its number and recipient, and so its Message-ID.
 
 use crate::apply::Shard;
+use crate::limits::LEASE_MS;
 use crate::outcome::ApplyError;
-use crate::session::merge::EMAIL;
-use crate::session::outgoing::RETENTION_MS;
+use crate::session::channels::outgoing::RETENTION_MS;
+use crate::session::identity::merge::EMAIL;
 use crate::session::{self, Session};
 use crate::state::rows::Rows;
 use proto::ids::SessionId;
@@ -13,8 +14,6 @@ use proto::model::email::{AWAITING_CONFIRMATION_TEXT, Email, EmailKind, EmailOut
 use proto::model::outbox::{Outcome, Outgoing, Purpose, State};
 use proto::version::Feature;
 
-/// How long the worker of format 6 may still start an attempt, or continue one without renewing its lease.
-const LEASE_MS: u64 = 30_000;
 /// How many of the newest feed entries are checked. A working leader logs its progress after at most 10,000.
 const FEED_ENTRIES_MAX: u64 = 20_000;
 

@@ -7,7 +7,7 @@ use super::OldFeature;
 use crate::apply::{Shard, Work};
 use crate::limits::{EMAIL_CANDIDATES_MAX, EMAILS_MAX, EMAILS_OVERFLOW_MAX, EMAILS_PER_SITE_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
-use crate::session::outgoing::sanitize_reason;
+use crate::session::channels::outgoing::sanitize_reason;
 use crate::state::cache::{MemorySize, Table};
 use crate::state::checkpointed::{Checkpoint, TableRow, checkpointed};
 use crate::state::keys;

@@ -1,5 +1,5 @@
-//! Tracks the attributes and facts that merges before version 7 copied into a session, and removes them in the migration
-//! or when their source is erased.
+//! Tracks the attributes and facts that merges before version 7 copied into a session, and removes them in the
+//! migration or when their source is erased.
 //! Invariant: a value that is known to have been set in the session itself, before or after the merge, is kept.
 //!
 //! Merges from before version 5 have no record. Their values are found by comparison with the erased session's.
@@ -8,10 +8,10 @@
 use crate::apply::Shard;
 use crate::limits::{ERASE_EVENTS_MAX, MERGED_MAX};
 use crate::outcome::ApplyError;
-use crate::session::claims::ClaimsRow;
-use crate::session::history::{self, HistoryRange};
-use crate::session::merge::EMAIL;
-use crate::session::sign_in::is_lendable;
+use crate::session::identity::claims::ClaimsRow;
+use crate::session::identity::merge::EMAIL;
+use crate::session::identity::sign_in::is_linkable;
+use crate::session::log::history::{self, HistoryRange};
 use crate::session::{self, Session};
 use crate::state::cache::DirtyState;
 use crate::state::keys;
@@ -115,8 +115,8 @@ impl Shard {
         let mut hashes: Vec<_> = copied.iter().map(|(name, _)| (name.clone(), guard.hash_of(name))).collect();
         if work.has(Feature::Claims) {
             let session = guard.change();
-            let lent = session.forget_lent(|lent| lent.from == from && is_erased(&lent.name));
-            hashes.extend(lent.into_iter().map(|name| (name, None)));
+            let linked = session.forget_linked_details(|linked| linked.from == from && is_erased(&linked.name));
+            hashes.extend(linked.into_iter().map(|name| (name, None)));
             session.forget_customer();
         }
         for (name, _) in copied.iter().filter(|(_, is_current)| *is_current) {
@@ -139,8 +139,8 @@ impl Shard {
         self.mark_details_erased(rows, id, !is_unmerged)
     }
 
-    /// Applies `Mail::DropCopies`: the session `from` now only lends these values. A copied address stays, because
-    /// emails are queued for it, and the links in those that were sent name it.
+    /// Applies `Mail::DropCopies`: the session `from` now provides these values as linked details. A copied address
+    /// stays, because emails are queued for it, and the links in those that were sent name it.
     pub(crate) fn drop_copies(
         &mut self,
         rows: &dyn Rows,
@@ -152,7 +152,7 @@ impl Shard {
         let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(()) };
         hashes.retain(|(name, hash)| {
             let is_copy = guard.inherited.details().any(|one| one.from == from && one.is_current && one.name == *name);
-            is_copy && is_lendable(name) && guard.hash_of(name) == *hash && !guard.is_signed(name)
+            is_copy && is_linkable(name) && guard.hash_of(name) == *hash && !guard.is_signed(name)
         });
         if hashes.is_empty() {
             return Ok(());
@@ -161,7 +161,7 @@ impl Shard {
         let value = |name: &DetailName| Some((name.clone(), session.value_of(name)?.to_owned()));
         let details = hashes.iter().filter_map(|(name, _)| value(name)).collect();
         hashes.iter().for_each(|(name, _)| session.remove_detail(name));
-        session.borrow_details(from, details);
+        session.link_details(from, details);
         work.journal.note_session(Note::Merge, id, &[hashes.len() as u64]);
         if let Some(into) = session.merged_into {
             work.mail(Mail::DropCopies { session: into, from: id, hashes });
@@ -170,7 +170,7 @@ impl Shard {
     }
 }
 
-/// Returns each stored session that has copied or lent details, paired with each of their sources.
+/// Returns each stored session that has copied or linked details, paired with each of their sources.
 /// # Errors
 /// `ApplyError` when rows cannot be read.
 pub fn inherited_sources(rows: &dyn Rows) -> Result<BTreeSet<(SessionId, SessionId)>, ApplyError> {
@@ -182,7 +182,7 @@ pub fn inherited_sources(rows: &dyn Rows) -> Result<BTreeSet<(SessionId, Session
     })?;
     rows::each(rows, "claims", &[Kind::Claims as u8], usize::MAX, |key, row: ClaimsRow| {
         let id = keys::last_session(key).ok_or_else(|| rows::corrupt("claims", "its key is too short"))?;
-        pairs.extend(row.lent.iter().map(|lent| (id, lent.from)));
+        pairs.extend(row.linked.iter().map(|linked| (id, linked.from)));
         Ok(())
     })?;
     Ok(pairs)

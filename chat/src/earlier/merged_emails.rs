@@ -5,7 +5,7 @@
 use super::OldFeature;
 use crate::apply::Shard;
 use crate::outcome::ApplyError;
-use crate::session::merge::EMAIL;
+use crate::session::identity::merge::EMAIL;
 use crate::session::{self, Session};
 use crate::state::rows::Rows;
 use proto::ids::{SessionId, SiteId};

@@ -4,7 +4,7 @@
 use crate::earlier::OldFeature;
 use crate::outcome::ApplyError;
 use crate::session::Session;
-use crate::session::channel::LinkState;
+use crate::session::channels::channel::LinkState;
 use crate::state::rows::{self, InboxRow, Rows};
 use bincode::{Decode, Encode};
 use proto::codec::{self, Frozen};

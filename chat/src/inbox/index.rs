@@ -159,7 +159,8 @@ impl SessionRow {
 
 impl Session {
     /// Returns the session's index section. Returns `None` if the session has neither a conversation nor contact
-    /// details, is fully erased, or was merged into another session.
+    /// details, or was merged into another session.
+    /// An entirely erased session still has a section, so that a row from an earlier release is found and deleted.
     fn index_position(&self) -> Option<IndexSection> {
         if self.open.is_some() {
             return Some(IndexSection::Open);
@@ -189,7 +190,17 @@ impl Session {
         self.indexed.written = self.index_position();
     }
 
+    /// Whether nothing is left but the event that records the erasure.
+    fn is_erased_entirely(&self) -> bool {
+        self.erased > 0 && self.erased + 1 >= self.log.head() && self.open.is_none() && self.is_forgotten()
+    }
+
     /// Returns the session's index row, or `None` if it is not in any conversation list.
+    pub(super) fn listed_row(&self) -> Option<InboxRow> {
+        self.inbox_row().filter(|_| !self.is_erased_entirely())
+    }
+
+    /// Returns the row of a session that had a conversation, even if lists omit it after an erasure.
     pub(crate) fn inbox_row(&self) -> Option<InboxRow> {
         self.index_position().filter(|_| self.conversations > 0).map(|_| self.current_row())
     }
@@ -224,6 +235,7 @@ impl Session {
 
     pub(crate) fn save_index(&mut self, id: SessionId, version: u16, out: &mut Changes) {
         let index_position = self.index_position().filter(|_| !self.is_contact() || self.is_listed_contact(version));
+        let index_position = index_position.filter(|_| !self.is_erased_entirely());
         if let Some(before) = self.indexed.written.filter(|before| Some(*before) != index_position) {
             out.extend(before.keys(self.site, id).map(|key| (key, None)));
         }
@@ -248,6 +260,8 @@ impl Session {
         let queued_ms = self.stats.row().waiting_since_ms;
         match standing {
             Standing::Open => unanswered_since_ms,
+            // A ticket's customer waits for an answer, and not for an agent to take it.
+            Standing::Waiting if self.about.channel.has_tickets() => unanswered_since_ms,
             Standing::Waiting if unanswered_since_ms > 0 && queued_ms > 0 => unanswered_since_ms.min(queued_ms),
             Standing::Waiting => unanswered_since_ms.max(queued_ms),
             Standing::Snoozed | Standing::Closed | Standing::Bot => 0,

@@ -6,9 +6,10 @@ use crate::limits::{INBOX_LINE_EVENTS, INBOX_LINE_EVENTS_MAX, INBOX_TEXT_CHARS, 
 use crate::outcome::ApplyError;
 use crate::session::Session;
 use crate::session::automatic::AutomaticText;
-use crate::session::event_log::event_bytes;
-use crate::session::history::{self, HistoryRange};
-use crate::session::notes::refused_reply_text;
+use crate::session::log::event_log::event_bytes;
+use crate::session::log::history::{self, HistoryRange};
+use crate::session::log::notes::refused_reply_text;
+use crate::session::tickets::turn::Turn;
 use crate::state::rows::{InboxRow, Rows};
 use proto::client::InboxLine;
 use proto::ids::{AgentId, SessionId, SiteId};
@@ -87,7 +88,7 @@ impl Shard {
     /// `ApplyError` when rows cannot be read.
     pub fn inbox_summary(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<InboxLine>, ApplyError> {
         let line =
-            |session: &Session| session.inbox_row().map(|row| line(&self.work, rows, id, session, row)).transpose();
+            |session: &Session| session.listed_row().map(|row| line(&self.work, rows, id, session, row)).transpose();
         self.with_session(rows, id, line)?.unwrap_or(Ok(None))
     }
 
@@ -226,12 +227,12 @@ impl Session {
     /// facts.
     pub(crate) fn detail(&self, name: &str) -> Option<String> {
         let reported = || self.about.facts.iter().find(|(fact, _)| fact == name).map(|(_, value)| value);
-        let lent = |kind: fn(String) -> DetailName| match self.origins.lent() {
+        let linked = |kind: fn(String) -> DetailName| match self.origins.linked_details() {
             [] => None,
-            _ => self.lent(&kind(name.to_owned())),
+            _ => self.linked_detail(&kind(name.to_owned())),
         };
-        let attribute = self.stored_detail(name).or_else(|| lent(DetailName::Attribute));
-        attribute.or_else(reported).or_else(|| lent(DetailName::Fact)).filter(|value| !value.is_empty()).cloned()
+        let attribute = self.stored_detail(name).or_else(|| linked(DetailName::Attribute));
+        attribute.or_else(reported).or_else(|| linked(DetailName::Fact)).filter(|value| !value.is_empty()).cloned()
     }
 
     /// A detail that an agent or the site set, or that the visitor confirmed.
@@ -261,7 +262,10 @@ impl LastMessage {
     fn of(rows: &dyn Rows, id: SessionId, session: &Session, needs_agent: bool) -> Result<LastMessage, ApplyError> {
         let log = &session.log;
         let oldest = log.archived.last().max(session.erased).max(log.head().saturating_sub(INBOX_LINE_EVENTS_MAX));
-        let mut found = LastMessage { needs_agent, is_counting: needs_agent, ..LastMessage::default() };
+        // Staff may have read and answered a ticket in a mail program.
+        let is_answered = session.about.channel.has_tickets() && session.turn() == Turn::Theirs;
+        let mut found = LastMessage { needs_agent, is_counting: needs_agent && !is_answered, ..LastMessage::default() };
+        let moved = session.link.open_thread().map_or(&[][..], |open| open.moved.as_slice());
         let mut next = log.head();
         let mut bytes = 0;
         while next > oldest && bytes < BYTES_MAX && found.is_incomplete() {
@@ -270,7 +274,9 @@ impl LastMessage {
             next = page.events.first().map_or(0, |event| event.seq - 1);
             for event in page.events.iter().rev() {
                 bytes += event_bytes(event);
-                found.add(event, session.agent_cursor.read);
+                if !moved.iter().any(|email| (email.of..=email.last).contains(&event.seq)) {
+                    found.add(event, session.agent_cursor.read);
+                }
             }
         }
         Ok(found)

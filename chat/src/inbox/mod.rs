@@ -18,7 +18,7 @@ use crate::outcome::ApplyError;
 use crate::reports::tenure::Tenure;
 use crate::state::keys::DatedKey;
 use crate::state::rows::{InboxRow, Rows, StatsRow};
-use crate::text::{folded_with_whole_numbers, is_same};
+use crate::text::{folded_without_separators, is_same};
 use entry::InboxEntry;
 use open_rows::OpenRows;
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
@@ -110,8 +110,8 @@ fn has_terms(search_text: &str, terms: &[String]) -> bool {
     if terms.is_empty() {
         return true;
     }
-    let search_text = folded_with_whole_numbers(search_text);
-    terms.iter().all(|word| search_text.contains(&folded_with_whole_numbers(word)))
+    let search_text = folded_without_separators(search_text);
+    terms.iter().all(|word| search_text.contains(&folded_without_separators(word)))
 }
 
 impl InboxFilter {
@@ -215,7 +215,7 @@ impl Shard {
         let sla = self.work.sla(site).cloned();
         let (mut conversations, mut contacts, mut stats) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         for (id, session) in self.sessions.unwritten().filter(|(_, session)| session.site == site) {
-            conversations.insert(*id, session.inbox_row().map(|row| session.entry_of(row)));
+            conversations.insert(*id, session.listed_row().map(|row| session.entry_of(row)));
             contacts.insert(
                 *id,
                 session.is_listed_contact(self.work.version).then(|| session.entry_of(session.current_row())),

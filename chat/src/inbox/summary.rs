@@ -5,7 +5,7 @@
 use super::InboxFilter;
 use crate::state::keys::DatedKey;
 use crate::state::rows::InboxRow;
-use crate::text::{caseless, folded_with_whole_numbers};
+use crate::text::{caseless, folded_without_separators};
 use proto::ids::{AgentId, TeamId};
 use proto::model::desk::Channel;
 use std::ops::Range;
@@ -51,7 +51,7 @@ impl Hashes {
     }
 
     fn add_text(&mut self, text: &str) {
-        let text = folded_with_whole_numbers(text);
+        let text = folded_without_separators(text);
         for length in GRAM_BYTES {
             self.0.extend(text.as_bytes().windows(length).map(|gram| xxh3_64(gram) as u32));
         }

@@ -29,7 +29,7 @@ pub(crate) struct ConversationStats {
     row: StatsRow,
     /// Stored with `row`. Conversations that have not moved since version 5 have none.
     tenure: Option<Box<Tenure>>,
-    /// Stored with `row`. Only conversations that were reopened since version 7 have them.
+    /// Stored with `row`. Only conversations that were reopened or discarded since version 7 have them.
     earlier: Option<Box<EarlierTotals>>,
     dirty_state: DirtyState,
     /// Boxed, because most sessions have none.
@@ -107,8 +107,21 @@ impl ConversationStats {
         self.set_departure(None);
     }
 
+    /// Keeps the totals of a discarded conversation after its counters were reset.
+    pub(crate) fn keep_totals(&mut self, totals: Option<EarlierTotals>) {
+        if let Some(totals) = totals {
+            self.earlier = Some(Box::new(totals));
+            self.dirty_state.touch();
+        }
+    }
+
+    /// The agent who has the conversation, or had it last since it was opened or reopened.
+    fn last_holder(&self) -> Option<AgentId> {
+        self.tenure.as_ref()?.agent
+    }
+
     /// The totals of the whole conversation, including its parts before a reopening.
-    fn totals(&self) -> EarlierTotals {
+    pub(super) fn totals(&self) -> EarlierTotals {
         EarlierTotals::sum(self.earlier.as_deref(), &self.row)
     }
 
@@ -159,8 +172,9 @@ impl Session {
     /// The times of the open or last conversation, if they were counted.
     pub(crate) fn times(&self) -> Option<ConversationTimes> {
         let part = &self.stats.row;
-        let is_resolved = self.open.is_none() && part.waiting_since_ms == 0 && self.closed_ms >= part.opened_ms;
-        let EarlierTotals { opened_ms, first_response_ms, from_visitors, from_agents } = self.stats.totals();
+        let is_resolved =
+            self.open.is_none() && part.waiting_since_ms == 0 && (1..=self.closed_ms).contains(&part.opened_ms);
+        let EarlierTotals { opened_ms, first_response_ms, from_visitors, from_agents, .. } = self.stats.totals();
         let resolved_ms = is_resolved.then_some(self.closed_ms);
         let score = self.stats.row.rated.map(|rated| rated.score);
         let times = ConversationTimes { opened_ms, resolved_ms, first_response_ms, from_visitors, from_agents, score };
@@ -207,13 +221,35 @@ impl Session {
             Party::Visitor => {
                 self.count_returned(work);
                 self.stats.change().from_visitors += 1;
-                work.tally(self.scope(self.assignee()), Tally::FromVisitors(1));
+                let last = self.stats.last_holder().filter(|_| work.has(Feature::ReportCorrections));
+                work.tally(self.scope(self.assignee().or(last)), Tally::FromVisitors(1));
             }
             Party::Agent(agent) => {
                 self.stats.change().from_agents += 1;
                 work.tally(self.scope(Some(agent)), Tally::FromAgents(1));
             }
         }
+    }
+
+    /// Subtracts the messages of an email that arrived at `at_ms`, and is now counted in a ticket of its own.
+    pub(crate) fn uncount_moved_messages(&mut self, work: &mut Work, at_ms: u64, count: u64) {
+        let first_ms = self.stats.totals().opened_ms;
+        if !work.has(Feature::ReportCorrections) || !(1..=at_ms).contains(&first_ms) {
+            return;
+        }
+        work.untally_at(self.scope(None), at_ms, Tally::FromVisitors(count));
+        let is_in_part = (1..=at_ms).contains(&self.stats.row.opened_ms);
+        if let Some(tenure) = self.stats.tenure().filter(|_| is_in_part) {
+            // An email from before the assignment was counted for the agent at that assignment.
+            let scope = self.scope(tenure.agent).only_team_and_agent();
+            work.untally_at(scope, at_ms.max(tenure.since_ms), Tally::FromVisitors(count));
+        }
+        self.stats.dirty_state.touch();
+        let from_visitors = match &mut self.stats.earlier {
+            Some(earlier) if !is_in_part => &mut earlier.from_visitors,
+            _ => &mut self.stats.row.from_visitors,
+        };
+        *from_visitors = from_visitors.saturating_sub(count);
     }
 
     /// Records the team for which the conversation waited, as the desk reports it.
@@ -230,6 +266,12 @@ impl Session {
             // After an undone close, the conversation returns to its agent without having waited.
             return;
         }
+        // The visitor's messages that no agent has been counted for.
+        let unassigned = match (row.agent, self.stats.last_holder()) {
+            (None, _) => self.stats.totals().from_visitors,
+            (Some(_), None) => row.from_visitors,
+            (Some(_), Some(_)) => 0,
+        };
         self.record_move(work, open.current_or_snoozing_agent(), Some(agent));
         let team = self.team_for(open);
         if let Some(before) = open.agent {
@@ -245,6 +287,9 @@ impl Session {
         }
         let scope = self.scope(Some(agent));
         work.tally(scope, Tally::Assigned);
+        if unassigned > 0 && work.has(Feature::ReportCorrections) {
+            work.tally(scope.only_team_and_agent(), Tally::FromVisitors(unassigned));
+        }
         if let Some(ms) = waited {
             work.tally(if work.has(OldFeature::Tenure) { scope.without_agent() } else { scope }, Tally::Wait(ms));
         }
@@ -313,7 +358,8 @@ impl Session {
     /// Counts a reopening that is not an undo. `agent` is `None` if an email reopened the conversation.
     pub(crate) fn count_resumed(&mut self, work: &mut Work, agent: Option<AgentId>) {
         if self.stats.row.opened_ms > 0 {
-            let earlier = work.has(Feature::PastConversations).then(|| Box::new(self.stats.totals()));
+            let totals = EarlierTotals { is_reopened: true, ..self.stats.totals() };
+            let earlier = work.has(Feature::PastConversations).then(|| Box::new(totals));
             self.stats.reset(self.stats.row.agent.is_none() && self.last_part == 0);
             self.stats.earlier = earlier;
         }
@@ -322,7 +368,12 @@ impl Session {
         stats.opened_ms = now_ms;
         stats.waiting_since_ms = now_ms;
         self.reset_turn(work);
-        work.tally(self.scope(agent), Tally::Reopened);
+        let is_new = self.stats.earlier.as_ref().is_some_and(|earlier| !earlier.is_reopened);
+        let mut scope = self.scope(agent.filter(|_| !is_new));
+        if work.has(Feature::ReportCorrections) && scope.whole_site {
+            scope.team = Some(self.team().unwrap_or(ALL_AGENTS));
+        }
+        work.tally(scope, if is_new { Tally::Opened } else { Tally::Reopened });
     }
 
     /// Counts the close of the open conversation. `assignee` is its agent.
@@ -333,7 +384,9 @@ impl Session {
             if !work.has(OldFeature::Turns) {
                 work.tally(self.scope(assignee), Tally::Closed);
             }
-            return self.stats.reset(is_abandoned);
+            let totals = self.count_discarded(work);
+            self.stats.reset(is_abandoned);
+            return self.stats.keep_totals(totals);
         }
         self.count_closed_for_variants(work, assignee.is_some());
         for (scope, tally) in self.close_tallies(work, now_ms, assignee, is_abandoned) {
@@ -440,6 +493,9 @@ impl Shard {
         team: TeamId,
     ) -> Result<(), ApplyError> {
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)? else { return Ok(()) };
+        if session.conversations == conversation {
+            session.count_routed(&mut self.work, team);
+        }
         // A ticket that an agent starts is theirs before the desk has routed it.
         let is_started = |open: &OpenRow| open.part == 1 && open.agent.is_some() && session.is_ticket(&self.work);
         let is_new = |open: &OpenRow| (open.part, open.agent) == (0, None) || is_started(open);

@@ -160,13 +160,16 @@ impl Shard {
         label: RollupKey,
     ) -> Result<bool, ApplyError> {
         let Some(session) = scope.session.filter(|_| self.work.has(OldFeature::Drilldown)) else { return Ok(false) };
-        let key = (scope.site, Reverse(at_ms), session);
-        let row: DrilldownRow = match self.drilldowns.table.peek(&key) {
-            Some(row) => row.clone(),
-            None => rows::read(rows, "drilldown", &keys::drilldown(key))?.unwrap_or_default(),
-        };
+        let row = self.drilldown_row(rows, (scope.site, Reverse(at_ms), session))?;
         let is_closed_in = |kind: ReportKind, id: u128| row.counts.contains(&(DrilldownMetric::Closed, kind, id));
         Ok(is_closed_in(ReportKind::Site, 0) && !is_closed_in(label.kind, label.id))
+    }
+
+    pub(super) fn drilldown_row(&self, rows: &dyn Rows, key: DrilldownKey) -> Result<DrilldownRow, ApplyError> {
+        match self.drilldowns.table.peek(&key) {
+            Some(row) => Ok(row.clone()),
+            None => Ok(rows::read(rows, "drilldown", &keys::drilldown(key))?.unwrap_or_default()),
+        }
     }
 
     /// Deletes a limited number of a site's rows from before `before_ms`. Returns true if more may be left.

@@ -7,7 +7,8 @@ use crate::apply::{Shard, Work};
 use crate::earlier::OldFeature;
 use crate::limits::{ROLLUP_LABELS_MAX, ROLLUP_RETENTION_HOURS, ROLLUP_SWEEP_AFTER_MS, ROLLUP_SWEEP_MAX};
 use crate::outcome::ApplyError;
-use crate::session::past_conversations::PastConversationRow;
+use crate::reports::openings::OpeningCorrection;
+use crate::session::tickets::past_conversations::PastConversationRow;
 use crate::state::cache::{EntryGuard, MemorySize, Table};
 use crate::state::keys;
 use crate::state::rows::{self, DurationsRow, QuarterHoursRow, RollupRow, Rows, TimerRow, corrupt};
@@ -223,6 +224,10 @@ impl Scope {
         std::iter::once((shared, tally(ms))).chain(own)
     }
 
+    pub(super) fn only_team_and_agent(self) -> Scope {
+        Scope { whole_site: false, channel: None, mailbox: None, ..self }
+    }
+
     pub(super) fn without_agent(self) -> Scope {
         Scope { agent: None, ..self }
     }
@@ -248,6 +253,7 @@ pub(crate) struct Tallies {
     /// The statistics of bots, knowledge base entries and variants, with the session if the figure lists it.
     keyed: Vec<(RollupKey, Option<SessionId>, Tally)>,
     dated: Vec<DatedTally>,
+    pub(super) corrections: Vec<OpeningCorrection>,
     /// The conversations that left the inbox index. The seq and the time of their end are still unknown.
     pub past: Vec<PastConversationRow>,
 }
@@ -316,6 +322,11 @@ impl Shard {
     /// Adds everything that the command counted to the rollups.
     pub(crate) fn roll_up(&mut self, rows: &dyn Rows) -> Result<(), ApplyError> {
         self.store_past_conversations(rows)?;
+        self.roll_up_tallies(rows)?;
+        self.correct_openings(rows)
+    }
+
+    pub(super) fn roll_up_tallies(&mut self, rows: &dyn Rows) -> Result<(), ApplyError> {
         let version = self.work.version;
         while let Some((key, session, tally)) = self.work.tallies.keyed.pop() {
             let quarter = if key.kind == ReportKind::Bot { self.work.quarter() } else { 0 };

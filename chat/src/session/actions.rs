@@ -10,10 +10,12 @@ use crate::limits::{
     RECALL_WINDOW_MS, SCORE_MAX, SNOOZE_MS_MAX,
 };
 use crate::outcome::{ApplyError, Rejection};
-use crate::session::history::{self, HistoryRange};
-use crate::session::message::check_text;
-use crate::session::notes::quoted_email;
-use crate::session::{Session, encrypted, marks};
+use crate::session::Session;
+use crate::session::log::encrypted;
+use crate::session::log::history::{self, HistoryRange};
+use crate::session::log::message::check_text;
+use crate::session::log::notes::quoted_email;
+use crate::session::tickets::marks;
 use crate::state::rows::{AttributeRow, RatingRow, Rows};
 use crate::state::timers::TimerQueue;
 use proto::ids::{AttachmentId, SessionId, SiteId};

@@ -8,14 +8,17 @@ use crate::limits::{PRECONDITION_SCAN_MAX, RULE_MESSAGES_PER_HOUR_MAX};
 use crate::outcome::ApplyError;
 use crate::session::Session;
 use crate::session::rule_context::is_from_person;
-use crate::session::turn::Turn;
+use crate::session::tickets::turn::Turn;
 use crate::state::rows::Rows;
 use bincode::{Decode, Encode};
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::channel::{DEVICE, QueuedSend};
 use proto::model::desk::Channel;
+use proto::model::thread::Verification;
 use proto::model::ticket::SPAM;
 use proto::testing::mutants::Mutant;
+use proto::version::Feature;
+use std::sync::Arc;
 
 /// The start of the device name under which a rule writes.
 pub(super) const RULE_DEVICE_PREFIX: &str = "rule:";
@@ -40,12 +43,15 @@ pub enum Withheld {
     Merged,
     Bouncing,
     Unverified,
+    /// Before version 7, in place of `NeedsAgent`.
     LeftToAgents,
+    NeedsAgent,
     TooMany,
     Reopened,
     Unanswered,
     AlreadyRequested,
     Forward,
+    Acknowledged,
 }
 
 /// What a rule may write.
@@ -81,6 +87,9 @@ impl AutomaticText {
 }
 
 impl Withheld {
+    /// Precedes the reason in the delivery state of a queued text.
+    pub const DETAIL_PREFIX: &str = "this automatic message was not sent: ";
+
     /// The reason that agents see. Replicas store it, so it changes only with a format version.
     pub fn reason(self) -> &'static str {
         match self {
@@ -91,11 +100,13 @@ impl Withheld {
             Self::Bouncing => "the last message did not reach the customer",
             Self::Unverified => "the last email is not verified as written by the customer",
             Self::LeftToAgents => "the last email gets no automatic answer, as after an import or from a list",
+            Self::NeedsAgent => "only an agent may answer the last email",
             Self::TooMany => "rules have sent too many messages in the last hour",
             Self::Reopened => "the conversation is open again",
             Self::Unanswered => "the customer has received no answer",
             Self::AlreadyRequested => "a rating was already requested",
             Self::Forward => "a teammate has forwarded this email, and its customer is not chosen yet",
+            Self::Acknowledged => "an unverified address gets only one automatic message, and already has it",
         }
     }
 }
@@ -129,7 +140,9 @@ impl Session {
     /// Returns why a queued message must not be sent, unless a mail server may already have it.
     pub(super) fn queued_refusal(&self, work: &Work, queued: &QueuedSend, event: Option<&Event>) -> Option<Withheld> {
         let text = AutomaticText::of(&event?.body).filter(|_| !self.has_started(queued))?;
+        let has_passed = work.has(Feature::EmailDetails) && self.has_customer_passed();
         let is_unverified = work.has(OldFeature::AutomaticGate)
+            && !has_passed
             && !Mutant::GateOpen.is_on()
             && self.is_unverified_address()
             && !self.is_acknowledgment(queued.seq);
@@ -144,13 +157,13 @@ impl Session {
         if let Some(reason) = self.append_refusal(work, AutomaticText::Rule) {
             return Ok(RuleText::Withheld(reason));
         }
-        if self.may_acknowledge(anchor) {
+        if self.may_acknowledge(rows, work, anchor)? {
             return Ok(RuleText::Acknowledgment);
         }
         let events = self.events_after(rows, self.id, 0)?;
         let last = events.iter().rev().find(|event| is_from_person(event));
-        if last.zip(self.link.open_thread()).is_some_and(|(event, open)| event.seq == open.teammate_seq) {
-            return Ok(RuleText::Withheld(Withheld::LeftToAgents));
+        if last.is_some_and(|event| self.is_unverified_answer(&events, event.seq)) {
+            return Ok(RuleText::Withheld(Withheld::Unverified));
         }
         let last = last.and_then(|event| event.body.sent_by());
         let has_gate = work.has(OldFeature::AutomaticGate);
@@ -162,8 +175,7 @@ impl Session {
             _ => !has_gate || self.has_answer() || self.is_identified(),
         };
         if self.about.channel == Channel::EMAIL && !is_trusted {
-            let is_verified = self.link.get().is_some_and(|link| link.to.is_verified);
-            return Ok(RuleText::Withheld(if is_verified { Withheld::LeftToAgents } else { Withheld::Unverified }));
+            return Ok(RuleText::Withheld(self.untrusted_reason(work)));
         }
         let recent = &events[events.partition_point(|event| event.ts_ms + HOUR_MS <= work.clock_ms)..];
         let messages = recent.iter().filter(|event| matches!(event.body, EventBody::Message { .. }));
@@ -171,6 +183,34 @@ impl Session {
         // If the hour has more events than were read, the count would be too low.
         let is_too_many = sent >= RULE_MESSAGES_PER_HOUR_MAX || recent.len() as u64 >= PRECONDITION_SCAN_MAX;
         Ok(if is_too_many { RuleText::Withheld(Withheld::TooMany) } else { RuleText::Allowed })
+    }
+
+    /// Whether the message at `seq` is a teammate's unverified email, and nothing else vouches for the customer's
+    /// address. Anyone could have sent it, and chosen its recipient.
+    fn is_unverified_answer(&self, events: &[Arc<Event>], seq: u64) -> bool {
+        let is_unverified = |event: &Arc<Event>| match &event.body {
+            EventBody::Headers(email) if (email.of..=email.last).contains(&seq) => {
+                self.is_teammate(&email.headers.author) && !email.headers.is_verified()
+            }
+            _ => false,
+        };
+        !self.has_customer_passed() && !self.stats.has_agent_message() && events.iter().any(is_unverified)
+    }
+
+    /// Whether the customer's own newest email is verified. Someone else's email since then does not change that.
+    fn has_customer_passed(&self) -> bool {
+        self.link.ticket().is_some_and(|ticket| ticket.sender == Verification::Passed)
+    }
+
+    /// Why a rule may not answer the last email.
+    pub(super) fn untrusted_reason(&self, work: &Work) -> Withheld {
+        if self.link.get().is_some_and(|link| link.to.is_verified) {
+            if work.has(Feature::EmailDetails) { Withheld::NeedsAgent } else { Withheld::LeftToAgents }
+        } else if work.has(Feature::EmailDetails) && self.is_unverified_address() && self.is_acknowledged() {
+            Withheld::Acknowledged
+        } else {
+            Withheld::Unverified
+        }
     }
 
     /// Whether texts go to an email address that is neither verified nor answered. Anyone could have named it.
@@ -185,12 +225,24 @@ impl Session {
         }
     }
 
-    fn may_acknowledge(&self, anchor: &Event) -> bool {
-        let EventBody::Message { from: Party::Visitor, cid, .. } = &anchor.body else { return false };
-        let is_due = |known: &Acknowledgment| {
-            known.allowed_cid.as_str() == cid.as_str() && known.conversation != self.conversations
-        };
-        self.is_unverified_address() && self.link.ticket().is_some_and(|ticket| is_due(&ticket.acknowledgment))
+    /// Whether `anchor`, or an email that has followed it before the rule ran, may be acknowledged.
+    fn may_acknowledge(&self, rows: &dyn Rows, work: &Work, anchor: &Event) -> Result<bool, ApplyError> {
+        let allowed_cid = self.link.ticket().map_or("", |ticket| ticket.acknowledgment.allowed_cid.as_str());
+        let is_due = !allowed_cid.is_empty() && self.is_unverified_address() && !self.is_acknowledged();
+        if !is_due || !matches!(anchor.body, EventBody::Message { from: Party::Visitor, .. }) {
+            return Ok(false);
+        }
+        let is_allowed = |event: &Event| event.body.sent_by().is_some_and(|(.., cid)| cid == allowed_cid);
+        if is_allowed(anchor) {
+            return Ok(true);
+        }
+        // Intake allows an email before it stores it, so a later one is recognized by not being among the earlier ones.
+        let sees_all = work.has(Feature::EmailDetails) && self.oldest_for_rules() == 0;
+        Ok(sees_all && self.find_last(rows, self.id, anchor.seq, is_allowed)?.is_none())
+    }
+
+    fn is_acknowledged(&self) -> bool {
+        self.link.ticket().is_some_and(|ticket| ticket.acknowledgment.conversation == self.conversations)
     }
 
     pub(super) fn record_acknowledgment(&mut self, work: &Work, seq: u64) {
@@ -230,6 +282,6 @@ impl Session {
 
     /// Whether an answer can reach the customer after they have left.
     pub(super) fn is_reachable(&self) -> bool {
-        self.link.get().is_some() || self.detail(super::merge::EMAIL).is_some()
+        self.link.get().is_some() || self.detail(super::identity::merge::EMAIL).is_some()
     }
 }

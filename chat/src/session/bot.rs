@@ -10,9 +10,9 @@ use crate::outcome::{ApplyError, Effect, Rejection, Reply};
 use crate::reports::rollup::{HELPED, NOT_HELPED, Tally};
 use crate::session::actions::{Author, check_choices};
 use crate::session::automatic::AutomaticText;
-use crate::session::message::check_text;
-use crate::session::snooze::NO_SITE;
-use crate::session::turn::Turn;
+use crate::session::log::message::check_text;
+use crate::session::tickets::snooze::NO_SITE;
+use crate::session::tickets::turn::Turn;
 use crate::session::{self, Session};
 use crate::state::cache::DirtyState;
 use crate::state::keys;
@@ -26,6 +26,7 @@ use proto::model::bot::{BotAnswer, BotCandidate, BotRecord, HandoffReason, Step}
 use proto::model::desk::RoutingRequest;
 use proto::model::dialog::{BotTurn, ChoiceTarget, DialogRecord, DialogStep};
 use proto::text::Text;
+use proto::version::Feature;
 
 /// The close reason for an idle conversation.
 const IDLE_REASON: &str = "idle";
@@ -193,6 +194,14 @@ impl Session {
         self.queue_from_bot(id, work, timers, record, team);
     }
 
+    /// Follows a handoff that the customer has not caused. They do not wait, and get no handoff text.
+    fn keep_answered(&mut self, work: &Work, timers: &mut TimerQueue) {
+        self.set_distinct_askers(work, Vec::new());
+        if let Some(open) = self.open {
+            self.dequeue(self.id, work, timers, open.first_seq);
+        }
+    }
+
     fn queue_from_bot(
         &mut self,
         id: SessionId,
@@ -216,7 +225,7 @@ impl Session {
         let usual = self.base_routing_request(work, self.last_agent.map(|agent| (agent, self.closed_ms)));
         let preferred_agent = usual.preferred_agent.or_else(|| self.link.ticket()?.expected_agent);
         let request = Box::new(RoutingRequest { team, preferred_agent, ..usual });
-        work.mail(Mail::RequestAssignment { site, session: id, conversation, request });
+        self.request_assignment(work, conversation, request);
         work.effect(Effect::Bot { session: id });
     }
 
@@ -434,7 +443,7 @@ impl Shard {
         let author = Author { party: from, site: Some(session.site), now_ms: work.clock_ms, version: work.version };
         for mut act in acts {
             if let Act::Attribute { whose, name, .. } = &mut act {
-                *name = super::marks::unreserved(*whose, std::mem::take(name), work.version);
+                *name = super::tickets::marks::unreserved(*whose, std::mem::take(name), work.version);
             }
             let is_allowed = matches!(act, Act::Label { .. } | Act::Note { .. } | Act::Attribute { .. });
             if is_allowed && session.check_act(rows, id, author, &act)?.is_none() {
@@ -475,7 +484,17 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
         if session.bot.active().is_some() && session.open.is_some_and(|open| open.first_seq <= seen) {
-            session.change().hand_off(id, work, &mut self.timers, reason, None);
+            // Intake requests this before it stores an email that is not for bots, and that may be anyone's.
+            let precedes_email = reason == HandoffReason::LowConfidence
+                && session.link.thread().is_some()
+                && work.has(Feature::OpenThreads);
+            let is_answered = precedes_email && session.turn() == Turn::Theirs;
+            let reason = if precedes_email { HandoffReason::NeedsAgent } else { reason };
+            let session = session.change();
+            session.hand_off(id, work, &mut self.timers, reason, None);
+            if is_answered {
+                session.keep_answered(work, &mut self.timers);
+            }
         }
         Ok(Reply::Done)
     }

@@ -10,7 +10,7 @@ use crate::limits::{
 };
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::actions::Author;
-use crate::session::message::check_text;
+use crate::session::log::message::check_text;
 use crate::session::{self, Session};
 use crate::state::cache::DirtyState;
 use crate::state::keys;

@@ -9,13 +9,13 @@ use crate::known_customer::KnownCustomer;
 use crate::limits::{ATTRIBUTE_BYTES_MAX, PRECONDITION_SCAN_MAX};
 use crate::outcome::ApplyError;
 use crate::session::Session;
-use crate::session::history::{self, HistoryRange};
-use crate::session::preconditions::is_open_after;
+use crate::session::log::history::{self, HistoryRange};
+use crate::session::tickets::preconditions::is_open_after;
 use crate::state::rows::Rows;
 use proto::ids::{AgentId, SessionId, TeamId};
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::Act;
-use proto::model::automation::AutomationTrigger as Trigger;
+use proto::model::automation::{AutomationTrigger as Trigger, RULE};
 use proto::model::customer::SessionDetails;
 use proto::model::desk::Channel;
 use proto::model::ticket::{Priority, SPAM, WAITING};
@@ -46,6 +46,8 @@ pub struct RuleContext {
     pub is_unverified_address: bool,
     /// The triggers that apply, each with the time from which its period counts. That is 0 for an event.
     triggers: Vec<(Trigger, u64)>,
+    /// The rules that have run since the wait for a reply began. Empty unless an SLA applies.
+    pub(crate) run_during_wait: Vec<String>,
     /// The wording of each value.
     own_facts: Vec<(&'static str, String)>,
     pub sender: SessionDetails,
@@ -166,12 +168,25 @@ impl Session {
         if before.as_ref().is_some_and(|before| self.is_same_email(before, anchor)) {
             return Ok(None);
         }
+        // A teammate's email is ours, like one in the Sent folder.
+        let is_teammates = |event: &Arc<Event>| match &event.body {
+            EventBody::Headers(email) => email.of == seq && self.is_teammate(&email.headers.author),
+            _ => false,
+        };
+        if anchor.body.message_author() == Some(Party::Visitor) && later.iter().any(is_teammates) {
+            return Ok(None);
+        }
         let continues_thread = self.link.thread().is_some() && (before.is_some() || self.oldest_for_rules() > 0);
         let was_open = before.and_then(|event| is_open_after(&event.body)) == Some(true);
         let mut is_open = is_open_after(&anchor.body).unwrap_or(was_open);
-        for next in later.iter().filter_map(|event| is_open_after(&event.body)) {
+        let is_rating = possible_triggers(&anchor.body).contains(&Trigger::Rated);
+        for event in later {
+            let Some(next) = is_open_after(&event.body) else { continue };
+            // A rating's comment or files can reopen the conversation that was rated.
+            let is_review =
+                is_rating && matches!(event.body, EventBody::Act { from: Party::System, act: Act::Reopen { .. }, .. });
             // The actions would apply to a conversation that was opened later.
-            if next && !is_open {
+            if next && !is_open && !is_review {
                 return Ok(None);
             }
             is_open = next;
@@ -228,9 +243,28 @@ impl Session {
         } else if let Some(ours_ms) = self.turn().ours_since_ms().filter(|_| self.bot.active().is_none()) {
             triggers.push((Trigger::AgentSilent, since_ms.max(ours_ms)));
         }
-        triggers.extend(self.sla_clock(work).map(|clock| (Trigger::SlaBreached, clock.due_ms.saturating_add(1))));
+        let mut run_during_wait = Vec::new();
+        if let Some(clock) = self.sla_clock(work) {
+            triggers.push((Trigger::SlaBreached, clock.due_ms.saturating_add(1)));
+            run_during_wait = self.rules_run_after(rows, id, self.stats.row().unanswered_since_ms)?;
+        }
         let text = self.text_ending_at(rows, id, &anchor)?;
-        Ok(Some(self.context_at(&anchor, text, triggers)))
+        Ok(Some(RuleContext { run_during_wait, ..self.context_at(&anchor, text, triggers) }))
+    }
+
+    /// The names of the rules that have run after this time.
+    fn rules_run_after(&self, rows: &dyn Rows, id: SessionId, after_ms: u64) -> Result<Vec<String>, ApplyError> {
+        let mut rules = Vec::new();
+        self.find_last(rows, id, self.log.head(), |event| {
+            if let EventBody::Act { from: Party::System, act: Act::Attribute { name, value, .. }, .. } = &event.body
+                && name == RULE
+                && event.ts_ms > after_ms
+            {
+                rules.extend(value.clone());
+            }
+            event.ts_ms <= after_ms
+        })?;
+        Ok(rules)
     }
 
     /// Whether this is a merge that precedes the open conversation. It stands for the messages in the merged session.
@@ -294,6 +328,7 @@ impl Session {
             is_site_open: None,
             is_unverified_address: self.is_unverified_address(),
             triggers,
+            run_during_wait: Vec::new(),
             own_facts,
             customer: KnownCustomer::alone(&sender),
             sender,

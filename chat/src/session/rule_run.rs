@@ -6,10 +6,10 @@ use crate::apply::{Shard, Work};
 use crate::earlier::OldFeature;
 use crate::limits::{ATTRIBUTE_BYTES_MAX, DEVICES_PER_SESSION_MAX, RULE_ACTIONS_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
-use crate::session::automatic::{RULE_DEVICE_PREFIX, RuleText, Withheld};
-use crate::session::message::{SendContent, Sender};
-use crate::session::preconditions::is_open_after;
+use crate::session::automatic::{RULE_DEVICE_PREFIX, RuleText};
+use crate::session::log::message::{SendContent, Sender};
 use crate::session::rule_context::possible_triggers;
+use crate::session::tickets::preconditions::is_open_after;
 use crate::session::{self, Session};
 use crate::state::rows::{OpenRow, Rows, SentRow};
 use proto::ids::{SessionId, SiteId, TeamId};
@@ -18,11 +18,13 @@ use proto::model::action::{Act, Whose};
 use proto::model::automation::{RULE, RuleAction, RuleRun, SKIPPED};
 use proto::model::experiment::Opening;
 use proto::model::ticket::TicketChange;
+use proto::version::Feature;
 
 /// Which actions a run may take.
 struct Permits {
     text: RuleText,
-    /// False if the visitor wrote after the anchor. Resolving or snoozing would hide that message.
+    /// False if the visitor wrote after the anchor, because resolving or snoozing would hide that message. Also false
+    /// once a text was skipped, because the visitor has then not been warned.
     may_dismiss: bool,
 }
 
@@ -70,6 +72,7 @@ impl Shard {
             let (name, device, cid) = (action.name(), device.as_str().into(), format!("{cid}-{number}").into());
             let sender = Sender { from: Party::System, site: Some(site), device, n: 0, cid };
             if !self.run_action(rows, (id, site), sender, action, &mut permits)? {
+                permits.may_dismiss &= name != "say" || !self.work.has(Feature::EmailDetails);
                 skipped.push(name);
             }
         }
@@ -114,7 +117,7 @@ impl Shard {
                     && let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)?
                 {
                     session.change().record_acknowledgment(&self.work, seq);
-                    permits.text = RuleText::Withheld(Withheld::Unverified);
+                    permits.text = RuleText::Withheld(session.untrusted_reason(&self.work));
                 }
                 reply
             }

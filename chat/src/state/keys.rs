@@ -8,7 +8,7 @@ use crate::delivery::email::EmailKey;
 use crate::desk::numbers::NumberKey;
 use crate::reports::drilldown::DrilldownKey;
 use crate::reports::rollup::RollupKey;
-use crate::session::past_conversations::PastPosition;
+use crate::session::tickets::past_conversations::PastPosition;
 use crate::state::kinds::Kind;
 use proto::ids::{AgentId, AttachmentId, BotId, SessionId, ShardId, SiteId, TeamId, WebhookId};
 use proto::log::command::Party;

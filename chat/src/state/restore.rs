@@ -16,8 +16,8 @@ use crate::lifecycle::Restore;
 use crate::outcome::ApplyError;
 use crate::session::Session;
 use crate::session::bot::BotState;
-use crate::session::channel::PARKED_MS;
-use crate::session::event_log::Log;
+use crate::session::channels::channel::PARKED_MS;
+use crate::session::log::event_log::Log;
 use crate::state::keys;
 use crate::state::kinds::Kind;
 use crate::state::rows::{
@@ -248,16 +248,16 @@ impl Reconciliation {
         }
         let is_local = |session| Target::Session(session).shard(self.shards) == shard;
         for one in self.snoozed.iter().filter(|one| is_local(one.session)) {
-            let key = keys::timer(one.until_ms, crate::session::snooze::NO_SITE, one.session);
+            let key = keys::timer(one.until_ms, crate::session::tickets::snooze::NO_SITE, one.session);
             out.insert(key, Some(proto::codec::encode(&one.wake)));
         }
         for session in self.with_bots.iter().filter(|session| is_local(**session)) {
-            let key = keys::timer(0, crate::session::snooze::NO_SITE, *session);
+            let key = keys::timer(0, crate::session::tickets::snooze::NO_SITE, *session);
             out.insert(key, Some(proto::codec::encode(&TimerRow::BotRestored)));
             summary.waiting += 1;
         }
         for session in self.live.split_merges().filter(|session| is_local(*session)) {
-            let key = keys::timer(0, crate::session::snooze::NO_SITE, session);
+            let key = keys::timer(0, crate::session::tickets::snooze::NO_SITE, session);
             out.insert(key, Some(proto::codec::encode(&TimerRow::MergeRestored)));
         }
         if let Some(header) = rows::read::<HeaderRow>(rows, "header", keys::HEADER)? {
@@ -423,7 +423,7 @@ fn is_recoverable_from_rows(mail: &Mail) {
         Mail::Claims { .. } | Mail::Recheck { .. } | Mail::DropCopies { .. } => {}
         // The restore repeats it from its record.
         Mail::Unmerged { .. } => {}
-        // Every thread reports its guests and its original again.
+        // Every thread reports its participants and its original again.
         Mail::Related { .. } => {}
         // Every session reports its unsubscription again.
         Mail::Unsubscribed { .. } => {}

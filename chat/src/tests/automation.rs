@@ -434,3 +434,32 @@ fn sla_breach_trigger_is_due_from_the_deadline_until_an_agent_replies() {
     run(&mut world, say(1, ANN, 1, "Which order?"));
     assert_eq!(context(&world, None).unwrap().due_ms(Trigger::SlaBreached, 0), None);
 }
+
+#[test]
+fn sla_rule_runs_once_per_breach_however_often_the_customer_writes() {
+    let mut world = queued(About::default());
+    let targets = SlaTargets { first_response_s: Some(120), next_response_s: Some(120) };
+    let schedule = SlaSchedule { targets, teams: Vec::new(), warning_percent: 50, open: None };
+    run(&mut world, Command::SetSiteSla { site: SITE, sla: Box::new(SiteSla { schedule, channels: Vec::new() }) });
+    let apology = Rule {
+        name: "Tidy up".into(),
+        order: 0,
+        trigger: Trigger::SlaBreached,
+        after_ms: 0,
+        since_ms: 0,
+        conditions: Vec::new(),
+        when_open: None,
+        actions: vec![RuleAction::Say("Sorry for the wait".into())],
+    };
+    let applies = |world: &World, rule: &Rule| rule.due_ms(&context(world, None).unwrap()).is_some();
+    world.now_ms += 121_000;
+    assert!(applies(&world, &apology));
+    run_rule(&mut world, None, apology.actions.clone());
+    run(&mut world, say(1, Party::Visitor, 2, "Hello?"));
+    assert!(!applies(&world, &apology));
+    assert!(applies(&world, &Rule { name: "Escalate".into(), ..apology.clone() }));
+    run(&mut world, presence(4, true));
+    run(&mut world, say(1, ANN, 1, "Which order?"));
+    run(&mut world, say(1, Party::Visitor, 3, "4711"));
+    assert!(applies(&world, &apology));
+}

@@ -2,8 +2,8 @@
 
 use super::world::*;
 use crate::limits::{CHANNEL_QUEUE_MAX, EDIT_WINDOW_MS};
-use crate::session::channel::ChannelRow;
-use crate::session::thread::{EmailLink, ThreadRow};
+use crate::session::channels::channel::ChannelRow;
+use crate::session::channels::thread::{EmailLink, ThreadRow};
 use crate::state::keys;
 use crate::state::rows::TimerRow;
 use crate::{ChannelTask, HistoryRange, Rejection, Reply, Shard, admission};

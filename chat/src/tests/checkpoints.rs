@@ -140,7 +140,7 @@ fn claim_command() -> impl Strategy<Value = Command> {
             2 => set(Some(value.to_owned())),
             3 => set(None),
             4 => CustomerChange::Unmerge,
-            5 => CustomerChange::EraseGuest { addresses: vec![id], until_ms: 20_000 },
+            5 => CustomerChange::EraseParticipant { addresses: vec![id], until_ms: 20_000 },
             _ => return Command::SetSubscription { site: SITE, address: id, is_unsubscribed: name == "email" },
         };
         super::directory::customer(id, change)

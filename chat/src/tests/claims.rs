@@ -3,11 +3,11 @@
 use super::directory::{MIA, PHONE, add, customer, erase, link, on_channel, roots, run, scan, typed, world};
 use super::world::{ONE, SITE, World, open, say, session};
 use crate::limits::CUSTOMER_MEMBERS_MAX;
-use crate::session::claims::{ClaimsRow, Recorded};
-use crate::session::sign_in::LentDetail;
+use crate::session::identity::claims::{ClaimsRow, Recorded};
+use crate::session::identity::sign_in::LinkedDetail;
 use crate::state::keys;
 use crate::state::kinds::Kind;
-use crate::{IDENTITY_DEVICE, KnownCustomer};
+use crate::{IDENTITY_DEVICE, KnownCustomer, recipient};
 use proto::ids::{AgentId, SessionId, VisitorId};
 use proto::log::command::{Command, DetailName, Mail, Party};
 use proto::model::action::{Act, Whose};
@@ -15,6 +15,7 @@ use proto::model::claim::{Basis, DMARC_FACT, DMARC_FAILED};
 use proto::model::customer::{CustomerChange, SessionDetails};
 use proto::model::directory::IdentifierKind;
 use proto::model::identity::SignedIdentity;
+use proto::model::import::ImportChange;
 use proto::model::thread::Verification;
 
 const NOA: (&str, &str) = ("email", "noa@home.example");
@@ -28,8 +29,8 @@ pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
         .into_iter()
         .zip(2..)
         .map(|(basis, at_ms)| (format!("email_{at_ms}"), Recorded { basis, at_ms, is_from_token: at_ms == 5 }));
-    let lent = vec![LentDetail { from: SessionId(9), name: DetailName::Fact("name".into()), value: "Mia".into() }];
-    let row = ClaimsRow { attributes: recorded.collect(), answers: ["name".into()].into(), typed_ms: 251, lent };
+    let linked = vec![LinkedDetail { from: SessionId(9), name: DetailName::Fact("name".into()), value: "Mia".into() }];
+    let row = ClaimsRow { attributes: recorded.collect(), answers: ["name".into()].into(), typed_ms: 251, linked };
     vec![("claims key", keys::claims(SessionId(300))), ("claims", proto::codec::encode(&row))]
 }
 
@@ -90,6 +91,76 @@ fn token_links_only_with_a_verified_address() {
     assert_eq!(roots(&world, [1, 2]), [1, 2], "an unverified token kept the earlier verification");
 }
 
+fn verified_user(id: u128, email: &str) -> Vec<Command> {
+    let mut commands = user(id, Some(email));
+    commands.push(customer(id, CustomerChange::VerifyEmail(Some(email.into()))));
+    commands
+}
+
+fn recipient_of(world: &mut World, id: u128) -> Option<String> {
+    recipient(&details(world, id).claims, false, &[]).map(|claim| claim.text)
+}
+
+#[test]
+fn users_earlier_address_links_after_the_site_changes_it() {
+    let upsert = |address: (&str, &str)| vec![add(1, &[("user", "u1"), address])];
+    let cases = [
+        (verified_user(1, MIA.1), verified_user(1, NOA.1), true),
+        (upsert(MIA), upsert(NOA), true),
+        (upsert(MIA), user(1, Some(NOA.1)), true),
+        (user(1, Some(MIA.1)), verified_user(1, NOA.1), false),
+        (verified_user(1, MIA.1), vec![enter(1, NOA)], false),
+    ];
+    for (first, second, is_kept) in cases {
+        let mut world = world(7);
+        run(&mut world, first.into_iter().chain([on_channel(2, "email", MIA)]).chain(second));
+        assert_eq!(roots(&world, [2]) == [1], is_kept);
+        assert_eq!(details(&mut world, 1).attributes.get("email_2").map(String::as_str), is_kept.then_some(MIA.1));
+        assert_eq!(recipient_of(&mut world, 1).as_deref(), Some(NOA.1));
+    }
+}
+
+#[test]
+fn address_that_returns_is_kept_once() {
+    let mut world = world(7);
+    run(&mut world, [MIA, NOA, MIA, NOA].map(|address| add(1, &[("user", "u1"), address])));
+    assert_eq!(Vec::from_iter(details(&mut world, 1).attributes.keys()), ["email", "email_2", "email_3", "user"]);
+}
+
+#[test]
+fn users_main_address_wins_over_another_users_earlier_one() {
+    let moved = || add(1, &[("user", "u1"), NOA]);
+    let reused = || add(3, &[("user", "u3"), MIA]);
+    for steps in [[moved(), reused()], [reused(), moved()]] {
+        let mut world = world(7);
+        run(&mut world, [add(1, &[("user", "u1"), MIA]), on_channel(2, "email", MIA)]);
+        run(&mut world, steps.into_iter().chain([on_channel(4, "email", MIA)]));
+        assert_eq!(roots(&world, [1, 2, 4]), [1, 3, 3]);
+        run(&mut world, [enter(3, ("email", "kim@home.example"))]);
+        assert_eq!(roots(&world, [2, 4]), [1, 1]);
+    }
+}
+
+#[test]
+fn removed_address_of_a_token_is_unused_until_the_next_sign_in() {
+    let mut world = world(7);
+    run(&mut world, verified_user(1, MIA.1).into_iter().chain([on_channel(2, "email", MIA)]));
+    let values = vec![(MIA.0.to_owned(), None)];
+    run(&mut world, [customer(1, CustomerChange::Set { by: Party::System, create: None, values })]);
+    assert_eq!((address(&mut world, 1), roots(&world, [2])), (None, [2]));
+    run(&mut world, [store(1, IDENTITY_DEVICE, ("email", "Mia@home.example"))]);
+    assert_eq!((recipient_of(&mut world, 1).as_deref(), roots(&world, [2])), (Some("Mia@home.example"), [1]));
+}
+
+#[test]
+fn unverified_import_gives_a_typed_address() {
+    let mut world = world(7);
+    let details = vec![(MIA.0.to_owned(), MIA.1.to_owned())];
+    let change = Box::new(ImportChange::Customer { visitor: VisitorId(1), details, is_verified: false });
+    run(&mut world, [Command::Import { session: session(1), site: SITE, change }]);
+    assert_eq!(address(&mut world, 1), Some((MIA.1.into(), Basis::Typed)));
+}
+
 #[test]
 fn address_that_an_agent_enters_links_whatever_tokens_come_before_or_after() {
     for at in 0..=3 {
@@ -117,6 +188,20 @@ fn only_an_agent_links_an_anonymous_chat_and_no_repeat_lowers_that() {
     run(&mut world, [erase(1)]);
     world.checkpoint_and_evict();
     assert_eq!(world.rows.count(Kind::Claims as u8), 1);
+}
+
+#[test]
+fn chat_links_once_its_confirmed_address_has_answered_by_email() {
+    let answered = |(_, from): (&str, &str)| customer(1, CustomerChange::AnsweredFrom(from.to_owned()));
+    let mut world = world(7);
+    run(&mut world, [add(2, &[MIA]), open(1), typed(1, MIA), answered(MIA)]);
+    run(&mut world, [store(1, "confirm", MIA), answered(NOA)]);
+    assert_eq!(roots(&world, [1]), [1]);
+    run(&mut world, [answered(MIA)]);
+    assert_eq!(address(&mut world, 1), Some((MIA.1.into(), Basis::Sender(Verification::Unknown))));
+    assert_eq!(roots(&world, [1]), [2]);
+    run(&mut world, [answer(1, NOA)]);
+    assert_eq!(address(&mut world, 1), Some((NOA.1.into(), Basis::Typed)));
 }
 
 #[test]
@@ -149,7 +234,7 @@ fn form_answer_outlasts_page_data_and_replaces_only_the_visitors_address() {
 }
 
 #[test]
-fn chat_lends_its_details_until_the_link_ends() {
+fn user_has_linked_details_until_the_link_ends() {
     for end in [customer(2, CustomerChange::Unmerge), erase(2)] {
         let mut world = world(7);
         run(&mut world, user(1, None));
@@ -175,7 +260,7 @@ fn chat_lends_its_details_until_the_link_ends() {
 }
 
 #[test]
-fn removed_value_is_no_longer_lent() {
+fn removed_value_is_no_longer_linked() {
     let mut world = world(7);
     run(&mut world, user(1, None));
     run(&mut world, [open(2), answer(2, PHONE), enter(2, PLAN), say(2, Party::Visitor, 1, "Hello"), sign_in(2, 1)]);

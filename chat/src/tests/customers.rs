@@ -2,7 +2,7 @@
 
 use super::inbox::{ALL, list};
 use super::world::*;
-use crate::session::listed_last::ListedLastRow;
+use crate::session::identity::listed_last::ListedLastRow;
 use crate::state::keys;
 use crate::{Customer, InboxFilter, InboxOrder, Rejection, Reply};
 use proto::ids::{SiteId, VisitorId};

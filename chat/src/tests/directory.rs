@@ -157,6 +157,38 @@ fn sessions_with_different_users_or_a_shared_phone_are_not_linked() {
 }
 
 #[test]
+fn merge_keeps_the_chosen_customer_unless_a_user_or_a_known_one_joins() {
+    let work = ("email", "mia@work.example");
+    for (version, kept) in [(6, 2), (7, 1)] {
+        let mut world = world(version);
+        run(&mut world, [on_channel(1, "email", MIA), add(2, &[work]), link(2, 1)]);
+        assert_eq!(roots(&world, [1, 2]), [kept; 2], "version {version}");
+        run(&mut world, [open(3), typed(3, PHONE), link(1, 3)]);
+        assert_eq!(roots(&world, [3]), [kept]);
+        run(&mut world, [add(4, &[("user", "u4")]), link(4, 1)]);
+        assert_eq!(roots(&world, [1, 2, 3]), [4; 3]);
+    }
+}
+
+#[test]
+fn visitor_with_an_entered_address_is_kept_also_after_a_later_match() {
+    let mut world = world(7);
+    run(&mut world, [open(1), say(1, Party::Visitor, 1, "Hello"), add(1, &[("email", "cleo@home.example")])]);
+    run(&mut world, [add(2, &[MIA]), link(2, 1)]);
+    assert_eq!(roots(&world, [1, 2]), [1; 2]);
+    run(&mut world, [on_channel(3, "email", MIA)]);
+    assert_eq!(roots(&world, [1, 2, 3]), [1; 3]);
+}
+
+#[test]
+fn merged_members_follow_those_of_the_kept_customer() {
+    let mut world = world(7);
+    run(&mut world, [add(1, &[MIA]), on_channel(3, "email", MIA), add(2, &[("email", "m@work.example")]), link(2, 1)]);
+    let members: Vec<SessionId> = tree(&world, 1).members.iter().map(|member| member.session).collect();
+    assert_eq!(members, [1, 3, 2].map(session));
+}
+
+#[test]
 fn phone_links_a_platforms_user_only_while_one_customer_has_it() {
     for (version, expected) in [(6, [1, 1, 1, 1]), (7, [1, 1, 3, 4])] {
         let mut world = world(version);

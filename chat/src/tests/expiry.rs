@@ -3,7 +3,7 @@
 use super::attachments;
 use super::inbox::{ALL, list};
 use super::world::*;
-use crate::session::expiry::LastUseRow;
+use crate::session::log::expiry::LastUseRow;
 use crate::state::keys;
 use crate::{ExpiryCheck, InboxOrder, Rejection, Reply, SessionView};
 use proptest::prelude::*;

@@ -4,8 +4,8 @@
 use super::golden_side::*;
 use super::world::*;
 use crate::Reply;
-use crate::session::encrypted::EncryptedSessionRow;
-use crate::session::event_log::encode_block;
+use crate::session::log::encrypted::EncryptedSessionRow;
+use crate::session::log::event_log::encode_block;
 use crate::state::keys;
 use crate::state::rows::*;
 use proptest::collection::vec;

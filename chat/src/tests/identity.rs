@@ -3,7 +3,7 @@
 use super::directory::customer;
 use super::known_customer::{gold, share_gold};
 use super::world::*;
-use crate::session::identity::{IdentityRow, KnownSenderRow, SharedWith};
+use crate::session::identity::proofs::{IdentityRow, KnownSenderRow, SharedWith};
 use crate::state::keys;
 use crate::{Rejection, Reply};
 use proptest::prelude::*;

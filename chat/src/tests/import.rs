@@ -3,7 +3,7 @@
 use super::reports_sla::{clock, set_sla};
 use super::world::*;
 use crate::directory::store::{DirectoryRow, Reader, Section};
-use crate::session::message::{SendContent, Sender};
+use crate::session::log::message::{SendContent, Sender};
 use crate::state::kinds::Kind;
 use crate::{NumberKey, Rejection, Reply};
 use proto::client::SlaTarget;

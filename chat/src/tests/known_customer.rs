@@ -220,3 +220,14 @@ fn views_follow_the_trust_in_the_sender() {
         assert_eq!(copy, CopiedAttributes { attributes, is_disclosed: trust == Trust::Verified });
     }
 }
+
+#[test]
+fn merged_customers_name_does_not_replace_the_kept_one() {
+    let kept = SessionDetails { trust: Trust::Verified, facts: pairs(&[("name", "Mia"), MIA]), ..Default::default() };
+    let attributes = pairs(&[("name", "Accounts"), ("email", "pay@work.example"), ("plan", "gold")]);
+    let members = [kept.clone(), SessionDetails { attributes, ..SessionDetails::default() }];
+    let known = KnownCustomer::linked(&kept, session(1), &members);
+    let values = ["name", "email", "plan"].map(|name| known.internal.value(name));
+    assert_eq!(values, ["Mia", MIA.1, "gold"].map(Some));
+    assert!(known.renamed_copy(&kept).attributes.is_empty());
+}

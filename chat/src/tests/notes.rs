@@ -154,13 +154,24 @@ fn restore_repeats_a_recall_once_and_only_for_the_same_event() {
 }
 
 #[test]
-fn linked_ticket_is_listed_and_brings_the_chat_back_from_version_7() {
+fn chat_lists_a_linked_ticket_and_leaves_the_question_to_it() {
     for (version, is_linked) in [(6, false), (7, true)] {
         let mut world = with_note(version, plain_note());
         let message = Mail::Linked { session: session(1), site: SITE, from: session(2), has_email: true };
         world.apply(Command::DeliverMail { from: ShardId(9), seq: 1, message });
         let ticket = world.shard.ticket(&world.rows, SITE, session(1)).unwrap().unwrap();
-        assert_eq!((ticket.linked == [session(2)], ticket.turn != Turn::Theirs), (is_linked, is_linked));
+        assert_eq!((ticket.linked == [session(2)], ticket.turn), (is_linked, Turn::Theirs));
+    }
+}
+
+#[test]
+fn answer_in_a_side_conversation_brings_the_chat_back() {
+    let mut world = with_note(7, plain_note());
+    for (seq, has_email) in [(1, false), (2, true)] {
+        let message = Mail::Linked { session: session(1), site: SITE, from: session(2), has_email };
+        world.apply(Command::DeliverMail { from: ShardId(9), seq, message });
+        let ticket = world.shard.ticket(&world.rows, SITE, session(1)).unwrap().unwrap();
+        assert_eq!(ticket.turn != Turn::Theirs, has_email);
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::world::*;
 use crate::limits::{EMAIL_SECRET_BYTES, EMAILS_MAX, OUTGOING_EMAILS_PER_SITE_MAX};
-use crate::session::outgoing::store::{EmailQueueRow, EmailShardRow};
+use crate::session::channels::outgoing::store::{EmailQueueRow, EmailShardRow};
 use crate::state::keys;
 use crate::{ChannelTask, OutgoingStep, Rejection, Reply, identifier_hash};
 use proto::codec::encode;
@@ -274,12 +274,12 @@ fn linked_chat_still_queues_replies_after_its_address_is_removed() {
 }
 
 #[test]
-fn leader_reads_linked_claims_only_for_a_chat_that_may_borrow() {
-    for (address, may_borrow) in [(type_address(HOME), true), (enter(HOME), false)] {
+fn leader_reads_linked_claims_only_for_a_chat_that_may_use_linked() {
+    for (address, may_use_linked) in [(type_address(HOME), true), (enter(HOME), false)] {
         let mut world = chat(7, address);
         reply(&mut world, 1);
         let work = world.shard.outgoing_work(&world.rows, session(1), 1).unwrap().unwrap();
-        assert_eq!(work.may_borrow, may_borrow);
+        assert_eq!(work.may_use_linked, may_use_linked);
     }
 }
 
@@ -437,4 +437,25 @@ fn lease_keeps_a_second_leader_from_sending_and_erasure_ends_it() {
     run(&mut world, close(1, ANN));
     run(&mut world, Command::Erase { session: session(1), upto: u64::MAX, forget: true });
     assert_eq!(world.rows.count(b'k'), 0);
+}
+
+#[test]
+fn only_a_failed_email_can_be_retried_or_discarded() {
+    let mut world = chat(7, enter(HOME));
+    reply(&mut world, 1);
+    let outcome = Outcome::Retry { detail: "451".into(), due_ms: u64::MAX };
+    let number = Leader { outcome, ..Leader::new() }.work(&mut world)[0].number;
+    let session = session(1);
+    let assert_refused = |world: &mut World, refusal: Reply| {
+        for change in [EmailChange::Retry { session, number }, EmailChange::Discard { session, number }] {
+            assert_eq!(world.reply(Command::Email { change }), refusal);
+        }
+    };
+    assert_refused(&mut world, Reply::Rejected(Rejection::Changed));
+    assert_eq!(queued(&mut world), 1);
+    let outcome = Outcome::Failed { reason: FailureReason::Unreachable, detail: "550".into() };
+    run(&mut world, outbox(OutboxChange::Record { number, tries: 1, outcome }));
+    run(&mut world, Command::Email { change: EmailChange::Discard { session, number } });
+    assert_eq!(queued(&mut world), 0);
+    assert_refused(&mut world, Reply::Rejected(Rejection::UnknownSession));
 }

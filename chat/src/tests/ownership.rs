@@ -6,10 +6,10 @@ use super::world::*;
 use crate::desk::SEAT_DEFAULT;
 use crate::desk::ownership::{Attendance, OwnedTicket, OwnershipRow};
 use crate::reports::responses::Response;
-use crate::session::open_thread::OpenThreadRow;
-use crate::session::ticket_merge::MergeTarget;
-use crate::session::ticket_state::{TicketRow, TicketState};
-use crate::session::turn::{Asker, EndedWait};
+use crate::session::channels::open_thread::OpenThreadRow;
+use crate::session::tickets::ticket_merge::MergeTarget;
+use crate::session::tickets::ticket_state::{TicketRow, TicketState};
+use crate::session::tickets::turn::{Asker, EndedWait};
 use crate::state::keys;
 use crate::state::rows::{RequirementsRow, TimerRow};
 use crate::{Audience, Reconciliation, Shard};
@@ -17,7 +17,7 @@ use proto::codec::encode;
 use proto::ids::{AgentId, TeamId, VisitorId};
 use proto::log::command::Command;
 use proto::model::channel::{ChannelChange, ChannelLink, FailureReason, ReplyAddress};
-use proto::model::desk::{Channel, SeatRules};
+use proto::model::desk::{Channel, SeatRules, SeatState};
 use proto::model::open_thread::{MovedEmail, OpenThread};
 use proto::model::ownership::{Load, OwnershipChange, OwnershipRules};
 use proto::model::ticket::TicketChange;
@@ -29,7 +29,6 @@ pub(super) fn open_thread_line() -> (&'static str, Vec<u8>) {
         newcomers: vec![("n@a.org".into(), 5)],
         linked: vec!["m@b.org".into()],
         teammates: vec!["b@a.org".into()],
-        teammate_seq: 7,
         offered_customer: Some("o@a.org".into()),
         moved: vec![MovedEmail { of: 8, last: 9, to: session(300) }],
     };
@@ -164,6 +163,42 @@ fn chat(world: &mut World, id: u128) {
 
 fn assigned(world: &World, ids: std::ops::RangeInclusive<u128>) -> usize {
     ids.filter(|id| world.row_of(*id).agent.is_some()).count()
+}
+
+fn go_away(world: &mut World) {
+    world.play(false, [(3, Command::AgentState { agent: AgentId(ANN), state: SeatState::Away })]);
+}
+
+#[test]
+fn going_away_requeues_only_unanswered_live_chats() {
+    for (version, unanswered) in [(6, 1), (7, 0)] {
+        let mut world = site(0);
+        world.play(false, [(1, Command::SetShardVersion { version })]);
+        (1..=3).for_each(|id| chat(&mut world, id));
+        ask(&mut world, 2, 4);
+        world.play(false, [(2, say(2, agent(ANN), 1, "answer")), (2, say(2, VISITOR, 2, "and?"))]);
+        world.play(false, [(2, Command::LeftChat { session: session(3), has_left: true })]);
+        go_away(&mut world);
+        assert_eq!((assigned(&world, 1..=1), assigned(&world, 2..=4)), (unanswered, 3));
+        world.play(false, [(4, say(3, VISITOR, 2, "I am back"))]);
+        assert_eq!(assigned(&world, 3..=3), unanswered);
+    }
+}
+
+#[test]
+fn going_away_requeues_a_chat_that_only_a_teammate_answered() {
+    const BOB: u64 = 5;
+    let mut world = World::single_shard();
+    let setup = [Command::SetShardVersion { version: 7 }, login(ANN), login(BOB), presence(BOB, true)];
+    world.play(false, setup.map(|command| (1, command)));
+    chat(&mut world, 1);
+    let from = AgentId(BOB);
+    let to = AgentId(ANN);
+    let transfer = Command::Transfer { site: SITE, agent: from, session: session(1), conversation: 1, part: 0, to };
+    world.play(false, [(2, say(1, agent(BOB), 1, "Ann knows")), (2, presence(ANN, true)), (2, transfer)]);
+    assert_eq!(world.row_of(1).agent, Some(to));
+    go_away(&mut world);
+    assert_eq!(world.row_of(1).agent, Some(from));
 }
 
 #[test]

@@ -22,7 +22,8 @@ pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
         unanswered_ms: 300,
         overdue_with: Some(AgentId(5)),
     };
-    let earlier = EarlierTotals { opened_ms: 1, first_response_ms: Some(2), from_visitors: 3, from_agents: 4 };
+    let earlier =
+        EarlierTotals { opened_ms: 1, first_response_ms: Some(2), from_visitors: 3, from_agents: 4, is_reopened: true };
     vec![
         ("talk with tenure", proto::codec::encode(&TenureStatsRow { stats: stats_row(), tenure })),
         ("reopened talk", proto::codec::encode(&ReopenedStatsRow { stats: stats_row(), tenure: None, earlier })),

@@ -98,6 +98,11 @@ impl MetaState {
         self.idempotency_keys.contains_key(key)
     }
 
+    /// The holder of a key whose request has no answer yet.
+    pub fn idempotency_holder(&self, key: &TokenHash) -> Option<u128> {
+        self.idempotency_keys.get(key).filter(|row| row.answer.is_none()).map(|row| row.holder)
+    }
+
     /// Begins a request with an idempotency key. The same holder may call this again when its first answer was lost.
     pub(super) fn begin_idempotent_request(
         &mut self,

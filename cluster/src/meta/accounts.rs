@@ -9,6 +9,7 @@ use super::stored::agent_key;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AccountChange, AgentRole, ChangedBy, TokenHash};
 use proto::peer::MetaReply;
+use proto::version::Feature;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of agents in a cluster. Before version 4, removed agents count too.
@@ -21,6 +22,7 @@ const SITE_AGENTS_MAX: usize = 10_000;
 const SITE_AGENT_ROWS_MAX: usize = 20_000;
 
 const HIGHER_ROLE_TEXT: &str = "that agent has a higher role than yours";
+const LOWER_ROLE_ONLY_TEXT: &str = "you can set a password or create a link only for someone with a lower role";
 const NO_AGENT: &str = "no such agent";
 
 impl MetaState {
@@ -123,21 +125,28 @@ impl MetaState {
             || rows >= current_max && agents.filter(|agent| !self.is_removed(*agent)).count() >= current_max
     }
 
+    /// Whether someone with this role may decide how the agent signs in. That requires a higher role, or the same role
+    /// while the agent is only invited, because nobody uses the account yet.
+    pub fn can_manage_sign_in(&self, role: AgentRole, agent: AgentId) -> bool {
+        let is_unused = || Feature::PeerInvitations.is_in(self.version()) && self.is_invited(agent);
+        self.agents.get(&agent).is_some_and(|row| row.role < role || row.role == role && is_unused())
+    }
+
     /// Whether this change demotes another agent with the same role as `by`. That is refused, because `by` could then
     /// create a password link for them.
     pub fn demotes_peer(&self, agent: AgentId, by: ChangedBy, change: &AccountChange) -> bool {
         let (ChangedBy::Agent(caller), AccountChange::Role(role)) = (by, change) else { return false };
         let current = self.agents.get(&agent).map(|row| row.role);
-        caller != agent && current == self.rank(by) && Some(*role) < current
+        let is_peer = current == self.rank(by) && current.is_some_and(|rank| !self.can_manage_sign_in(rank, agent));
+        caller != agent && is_peer && Some(*role) < current
     }
 
     pub(super) fn change_account(&mut self, agent: AgentId, by: ChangedBy, change: AccountChange) -> MetaReply {
         let Some(row) = self.agents.get(&agent).filter(|_| !self.is_removed(agent)) else { return refused(NO_AGENT) };
         let is_own = by == ChangedBy::Agent(agent);
         let Some(rank) = self.rank(by) else { return refused("you no longer have access") };
-        // A caller who sets a password, or creates a link for one, could log in as that agent. This therefore requires
-        // a higher role than the agent's.
-        let outranks = row.role < rank || by == ChangedBy::Operator;
+        // A caller who sets a password, or creates a link for one, could log in as that agent.
+        let outranks = self.can_manage_sign_in(rank, agent) || by == ChangedBy::Operator;
         let is_allowed = match &change {
             AccountChange::Password(_) | AccountChange::Link { .. } => is_own || outranks && by != ChangedBy::Key,
             AccountChange::Role(role) => row.role <= rank && *role <= rank && by != ChangedBy::Key,
@@ -145,7 +154,11 @@ impl MetaState {
             AccountChange::EndLogins => is_own || row.role <= rank,
         };
         if !is_allowed {
-            return refused(if is_own { "you cannot make this change to your own account" } else { HIGHER_ROLE_TEXT });
+            return refused(match change {
+                _ if is_own => "you cannot make this change to your own account",
+                AccountChange::Password(_) | AccountChange::Link { .. } => LOWER_ROLE_ONLY_TEXT,
+                _ => HIGHER_ROLE_TEXT,
+            });
         }
         if OldFeature::StrictAccounts.is_in(self.version()) && self.demotes_peer(agent, by, &change) {
             return refused("you can demote only agents whose role is lower than yours");
@@ -178,6 +191,7 @@ impl MetaState {
                 row.password = String::new();
                 self.retire_sign_in(agent);
                 self.remove_devices_of(agent);
+                self.revoke_api_keys_of(agent);
             }
             AccountChange::EndLogins => account.generation += 1,
             AccountChange::Link { link, until_ms } => account.link = Some((link, until_ms)),

@@ -51,8 +51,43 @@ fn admins_password_cannot_be_set_by_another_admin_or_an_api_key() {
         assert!(!change(&mut state, other, by, AccountChange::Password("mine".into())));
         assert!(!change(&mut state, other, by, link.clone()));
     }
+    let command = MetaCommand::ChangeAccount { agent: other, by: ChangedBy::Agent(one), change: link.clone() };
+    assert_eq!(state.apply(2, command), refused(LOWER_ROLE_ONLY_TEXT));
     let owner = add(&mut state, "owner", AgentRole::Owner);
     assert!(change(&mut state, other, ChangedBy::Agent(owner), link));
+}
+
+#[test]
+fn owner_manages_another_owner_only_while_they_are_invited() {
+    for (version, password, is_allowed) in [(7, "", true), (7, "hash", false), (6, "", false)] {
+        let mut state = cluster_at(version);
+        let by = ChangedBy::Agent(add(&mut state, "olga", AgentRole::Owner));
+        let role = AgentRole::Owner;
+        let command = MetaCommand::CreateAgent { site: SITE, name: "otto".into(), password: password.into(), role, by };
+        let MetaReply::Agent { agent } = state.apply(1, command) else { panic!("an agent") };
+        let admin = ChangedBy::Agent(add(&mut state, "adam", AgentRole::Admin));
+        let link = AccountChange::Link { link: [1; 32], until_ms: 100 };
+        assert!(!change(&mut state, agent, admin, link.clone()));
+        assert_eq!(change(&mut state, agent, by, link), is_allowed);
+        assert_eq!(change(&mut state, agent, by, AccountChange::Role(AgentRole::Agent)), is_allowed);
+    }
+}
+
+#[test]
+fn removing_an_agent_revokes_only_their_api_keys() {
+    let mut state = cluster_at(7);
+    let ada = add(&mut state, "ada", AgentRole::Admin);
+    let bea = add(&mut state, "bea", AgentRole::Admin);
+    let create = |state: &mut MetaState, key: u8, agent: AgentId| {
+        let name = format!("key{key}");
+        let scopes = vec![format!("-by:{agent}")];
+        state.apply(1, MetaCommand::CreateApiKey { key: [key; 32], site: SITE, name, scopes, expires_ms: None })
+    };
+    assert_eq!(create(&mut state, 1, ada), MetaReply::Done);
+    assert_eq!(create(&mut state, 2, bea), MetaReply::Done);
+    assert!(change(&mut state, ada, ChangedBy::Operator, AccountChange::Removed));
+    assert!(state.api_key(&[1; 32]).is_none() && state.api_key(&[2; 32]).is_some());
+    assert!(matches!(create(&mut state, 3, ada), MetaReply::Refused { .. }), "a request that was under way");
 }
 
 #[test]

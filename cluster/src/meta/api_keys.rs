@@ -4,7 +4,7 @@
 use super::kinds::Kind;
 use super::rows::ApiKeyRow;
 use super::state::{MetaState, is_valid_name, refused};
-use proto::ids::SiteId;
+use proto::ids::{AgentId, SiteId};
 use proto::log::command::TokenHash;
 use proto::peer::MetaReply;
 
@@ -16,6 +16,16 @@ const KEYS_MAX: usize = 10_000;
 const SCOPES_MAX: usize = 32;
 /// Longest name of a scope, in bytes.
 const SCOPE_BYTES_MAX: usize = 64;
+
+impl ApiKeyRow {
+    /// The start of the entry in `scopes` that names the key's creator. It is stored from `Feature::KeyCreators` on.
+    pub const CREATOR_PREFIX: &str = "-by:";
+
+    /// The agent who created the key, if that is recorded.
+    pub fn creator(&self) -> Option<AgentId> {
+        self.scopes.iter().find_map(|scope| scope.strip_prefix(Self::CREATOR_PREFIX)?.parse().ok())
+    }
+}
 
 impl MetaState {
     /// Finds an API key, unless its site is closed.
@@ -37,6 +47,9 @@ impl MetaState {
         if !self.sites.contains_key(&row.site) {
             return refused("no such site");
         }
+        if row.creator().is_some_and(|agent| self.is_removed(agent)) {
+            return refused("you no longer have access");
+        }
         let site_keys = || self.api_keys.values().filter(|known| known.site == row.site);
         if site_keys().any(|known| known.name == row.name) {
             return refused("a key with this name already exists: revoke it first, or choose another name");
@@ -56,6 +69,16 @@ impl MetaState {
             self.changed(Kind::ApiKey, &key);
         }
         MetaReply::Done
+    }
+
+    /// Revokes the keys that an agent created, because the agent may have kept a copy.
+    pub(super) fn revoke_api_keys_of(&mut self, agent: AgentId) {
+        let created = self.api_keys.iter().filter(|(_, row)| row.creator() == Some(agent));
+        let keys: Vec<TokenHash> = created.map(|(key, _)| *key).collect();
+        for key in &keys {
+            self.api_keys.remove(key);
+            self.changed(Kind::ApiKey, key);
+        }
     }
 }
 

@@ -102,6 +102,11 @@ impl ClusterNode {
         node == self.me || self.transport.peer(node).is_some_and(is_responsive)
     }
 
+    /// The time since data last arrived from another node. `None` if that node is unknown.
+    pub fn silent_for(&self, node: NodeId) -> Option<Duration> {
+        self.transport.peer(node).map(|peer| peer.silent_for())
+    }
+
     /// The other nodes of the cluster that this node cannot reach.
     pub fn unreachable_nodes(&self) -> Vec<NodeId> {
         let members = self.with_meta(|state| state.members().map(|(id, _)| id).collect::<Vec<_>>());

@@ -129,7 +129,11 @@ impl ShardBuilder {
     /// list, where the hash of an address takes the place of a session. Returns the number of changed threads.
     /// # Errors
     /// `Shard` if a row cannot be decoded.
-    pub fn erase_guests(&mut self, erasures: &BTreeMap<SessionId, Erasure>, now_ms: u64) -> Result<u64, OfflineError> {
+    pub fn erase_participants(
+        &mut self,
+        erasures: &BTreeMap<SessionId, Erasure>,
+        now_ms: u64,
+    ) -> Result<u64, OfflineError> {
         if erasures.is_empty() {
             return Ok(0);
         }
@@ -138,7 +142,7 @@ impl ShardBuilder {
             Erasure::During(at_ms) | Erasure::Before(at_ms) => Some(*at_ms),
             Erasure::Unknown => None,
         };
-        self.with_state(|state, rows| state.repeat_guest_erasures(rows, now_ms, erased_ms))
+        self.with_state(|state, rows| state.repeat_participant_erasures(rows, now_ms, erased_ms))
     }
 
     /// Reads or changes the shard's state. Call it after the last row.

@@ -83,7 +83,7 @@ httpRoute:
   host: chat.example.com
   # 0s turns off the gateway's request timeout, which would cut event streams and long polls. Set it to "" if the gateway rejects `timeouts`.
   requestTimeout: 0s
-  # Creates a HealthCheckPolicy for /health/ready. GKE's Gateway needs it, because it ignores readiness probes.
+  # For GKE's Gateway, which ignores readiness probes and rejects `timeouts`. Creates a HealthCheckPolicy for /health/ready, and replaces `requestTimeout` with a GCPBackendPolicy of one hour.
   gkeHealthCheck: false
 
 # Networks of the proxies whose X-Forwarded-For header is trusted, e.g. [10.42.0.0/16]. Behind an untrusted proxy, all visitors have its address.

@@ -9,6 +9,7 @@ use crate::{BotMessage, TextName};
 use knowledge::Prompt;
 use knowledge::detect::{self, LineClass};
 use proto::client::limits::TEXT_BYTES_MAX;
+use proto::model::action::Act;
 use proto::model::bot::{HandoffReason, Step};
 use proto::model::dialog::{ChoiceTarget, DialogStep};
 
@@ -62,6 +63,19 @@ impl<S: Services> Turn<'_, S> {
                     return None;
                 }
                 return Some(Box::pin(self.advance(flow, 0, None, response)).await);
+            }
+            // The bot cannot undo a change, so a person must see an objection to it.
+            DialogStep::Action { status: Some(200..=299), .. } => {
+                let is_objection = flow_remark::withdraws(&line.text, entry)
+                    || flow_remark::replaces_number(&line.text)
+                    || Remark::of(&line.text) == Some(Remark::Cancel)
+                    || has_correction_word(&line.text) && flow.correct(&line.text);
+                if !is_objection || self.dialog.choice(&line.text).is_some() {
+                    return None;
+                }
+                let text = format!("The visitor objected after \"{}\" had run.", flow.name);
+                response.answer.acts.push(Act::Note { text, mentions: Vec::new() });
+                return Some(self.hand_off(HandoffReason::Entry, TextName::Handoff, response));
             }
             _ => return None,
         };

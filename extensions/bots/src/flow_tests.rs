@@ -330,3 +330,15 @@ fn second_line_of_an_address_can_follow_the_confirmation() {
     let last = play(&shop, &[ORDER, ("12 High St", "Please check"), ("Flat 4, Leeds", "Please check")]);
     assert!(last.answer.text.ends_with("- address: 12 High St, Flat 4, Leeds"), "{last:?}");
 }
+
+#[test]
+fn objection_after_a_confirmed_change_is_handed_off() {
+    let [shop, _] = order_shops("POST");
+    let after_change = |row| play(&shop, &[ORDER, ("48213", "Please check"), ("Confirm", "Done."), row]).answer;
+    for line in ["sorry I meant 48214", "no, it's 48214", "I changed my mind", "wait, stop"] {
+        let answer = after_change((line, "I'll pass"));
+        let has_note = answer.acts.iter().any(|act| matches!(act, Act::Note { text, .. } if text.contains("objected")));
+        assert!(has_note && answer.record.handoff == Some(HandoffReason::Entry), "{line}: {answer:?}");
+    }
+    assert_eq!(after_change((DOG, "On a leash.")).record.handoff, None);
+}

@@ -26,6 +26,8 @@ pub struct HelpCenter {
     articles: Vec<Article>,
     /// Each category with the positions of its articles, sorted by name. Articles without a category come last.
     categories: Vec<(String, Vec<usize>)>,
+    /// The position of each article by its former titles.
+    former_titles: BTreeMap<String, usize>,
     /// The index of the whole knowledge base.
     index: Arc<EntryIndex>,
     chinese_articles: usize,
@@ -46,9 +48,11 @@ pub struct Article {
 impl HelpCenter {
     pub fn new(entries: &BTreeMap<String, Entry>, index: Arc<EntryIndex>) -> HelpCenter {
         let mut articles = Vec::new();
+        let mut former_titles = BTreeMap::new();
         let mut categories = BTreeMap::<String, Vec<usize>>::new();
         for (name, entry) in entries.iter().filter(|(_, entry)| entry.is_article()) {
             categories.entry(entry.category.clone()).or_default().push(articles.len());
+            former_titles.extend(entry.former_names.iter().map(|former| (former.clone(), articles.len())));
             articles.push(Article {
                 title: name.clone(),
                 answer: entry.answer.clone(),
@@ -62,7 +66,7 @@ impl HelpCenter {
         let chinese_articles = articles.iter().filter(|article| article.is_chinese).count();
         let images = articles.iter().flat_map(|article| image_ids(&article.answer)).collect();
         let has_rich_articles = articles.iter().any(|article| is_rich(&article.answer));
-        HelpCenter { articles, categories, index, chinese_articles, images, has_rich_articles }
+        HelpCenter { articles, categories, former_titles, index, chinese_articles, images, has_rich_articles }
     }
 
     /// Whether an article shows the uploaded image, so that anyone may read it.
@@ -90,6 +94,11 @@ impl HelpCenter {
     fn article(&self, title: &str) -> Option<&Article> {
         let position = self.articles.binary_search_by(|article| article.title.as_str().cmp(title)).ok()?;
         self.articles.get(position)
+    }
+
+    /// The article that had this title, unless another one has it now.
+    fn renamed_article(&self, title: &str) -> Option<&Article> {
+        self.articles.get(*self.former_titles.get(title)?).filter(|_| self.article(title).is_none())
     }
 
     fn category(&self, name: &str) -> Option<&[usize]> {

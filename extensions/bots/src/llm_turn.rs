@@ -2,9 +2,13 @@
 
 use crate::pipeline::{CONVERSATION_ID, LlmOutcome, Response, Services, Turn, attribute};
 use crate::{LastTurn, TextName};
+use knowledge::detect::words;
 use matcher::Ranking;
 use proto::model::bot::{HandoffReason, Step};
 use proto::model::dialog::DialogStep;
+
+/// A shorter line, such as "good morning", can be its own answer.
+const ECHO_WORDS_MIN: usize = 3;
 
 /// The result of passing a question to the LLM. See [`LlmOutcome`].
 pub(crate) enum Asked {
@@ -38,6 +42,7 @@ impl<S: Services> Turn<'_, S> {
             llm::Action::Answer if self.bot.llm_decides && self.needs_own_answer(first) => {
                 self.open(first, text, &[], response.clone()).await
             }
+            llm::Action::Answer | llm::Action::Clarify if is_echo(&reply.text, text) => return Asked::Skipped,
             _ => self.answer_from_llm(reply, response.clone()),
         };
         Asked::Responded(Box::new(response))
@@ -74,4 +79,10 @@ impl<S: Services> Turn<'_, S> {
         }
         self.ask_for_feedback(self.link_sources(response))
     }
+}
+
+/// Whether a reply only repeats the question, as small models sometimes do.
+fn is_echo(reply: &str, question: &str) -> bool {
+    let asked = words(question);
+    asked.len() >= ECHO_WORDS_MIN && words(reply) == asked
 }

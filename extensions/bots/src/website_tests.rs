@@ -174,3 +174,12 @@ fn llm_that_decides_gets_all_but_exact_phrasings_and_entries_answer_without_it()
     let answer = ask("I want out", reply(llm::Action::Answer, "Done!", &["Contract"]));
     assert_eq!((answer.text.as_str(), answer.record.handoff), ("One moment.", Some(HandoffReason::Entry)));
 }
+
+#[test]
+fn llm_reply_that_only_repeats_the_question_is_discarded() {
+    let shop = Shop { llm_decides: true, ..Shop::with(&sections()) };
+    for action in [llm::Action::Answer, llm::Action::Clarify] {
+        *shop.llm.lock().unwrap() = reply(action, "Is the beach shelter waterproof", &[]);
+        play(&shop, &[("is the beach shelter waterproof?", "No,")]);
+    }
+}

@@ -61,7 +61,7 @@ pub async fn read(
     complete(source, site, session, &own).await.map(Some)
 }
 
-/// The email claims behind a session's sign-in or staff link, the preferred ones first. A match lends none.
+/// The email claims behind a session's sign-in or staff link, the preferred ones first. A match provides none.
 /// `chat::recipient` decides whether the session may use them.
 /// # Errors
 /// A shard has no leader.

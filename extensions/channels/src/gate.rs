@@ -214,7 +214,7 @@ fn refuse(account: Option<&Account>, work: &ChannelWork, reason: &str) -> Decisi
     if is_hidden {
         return Decision::Log(skipped(work));
     }
-    Decision::Log(failed(work, FailureReason::Other, format!("this automatic message was not sent: {reason}")))
+    Decision::Log(failed(work, FailureReason::Other, format!("{}{reason}", Withheld::DETAIL_PREFIX)))
 }
 
 /// Removes the first message from the queue without a trace.

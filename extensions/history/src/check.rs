@@ -52,6 +52,8 @@ pub fn customer(customer: &Customer) -> Checked {
     text("id", &customer.id, ID_BYTES_MAX)?;
     attributes(&customer.attributes, &DETAILS)?;
     require(customer.emails.iter().all(|email| is_address(email)), "emails: must be email addresses")?;
+    require(customer.unsubscribed.iter().all(|email| is_address(email)), "unsubscribed: must be email addresses")?;
+    require(customer.unsubscribed.len() <= chat::limits::ATTRIBUTES_MAX, "unsubscribed: must have at most 32 entries")?;
     let details = customer.details();
     require(details.len() <= chat::limits::ATTRIBUTES_MAX, "a customer can have 32 details and attributes")?;
     details.iter().try_for_each(|(name, value)| text(name, value, ATTRIBUTE_BYTES_MAX))

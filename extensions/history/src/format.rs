@@ -76,6 +76,11 @@ pub struct Customer {
     pub attributes: BTreeMap<String, String>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub unverified: bool,
+    /// The addresses that want no emails about missed replies.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub unsubscribed: Vec<String>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub blocked_until_ms: Option<u64>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

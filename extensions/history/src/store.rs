@@ -4,15 +4,15 @@
 
 use crate::batch::{Batch, ITEMS_MAX, Item, Piece, Rejected, Stored};
 use crate::check::{self, one_line};
-use crate::format::{Agent, Conversation, EXPORT_SOURCE, Headers, Priority, State};
+use crate::format::{Agent, Conversation, Customer, EXPORT_SOURCE, Headers, Priority, State};
 use crate::hash;
-use chat::limits::ATTRIBUTE_BYTES_MAX;
+use chat::limits::{ATTRIBUTE_BYTES_MAX, OPEN_MAX_PER_AGENT};
 use futures_util::{StreamExt, stream};
 use host::{Error, Host, Visitor};
 use proto::ids::{AgentId, AttachmentId, SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, Party};
 use proto::model::desk::{About, Channel};
-use proto::model::directory::DirectoryChange;
+use proto::model::directory::{DirectoryChange, IdentifierKind};
 use proto::model::import::{
     IMPORT_MESSAGES_MAX, IMPORT_NUMBER_MAX, ImportChange, ImportEnd, ImportLink, ImportMailbox, ImportMessage,
     ImportPart,
@@ -96,10 +96,16 @@ impl<H: Host> Destination<'_, H> {
     pub fn owner_warnings(&self, batch: &Batch, keepers: Option<&[AgentId]>) -> Vec<String> {
         let warning = |(agent, count): &(Agent, u64)| {
             let reason = match (self.agent(agent), keepers) {
-                (None, _) => "no agent of the site has their email address or username",
-                (_, None) => "the setting \"Agents keep their tickets\" is off",
-                (Some(id), Some(keepers)) if keepers.contains(&id) => return None,
-                _ => "they have never been online, or are absent; they must go online before the import",
+                (None, _) => "no agent of the site has their email address or username".to_owned(),
+                (_, None) => "the setting \"Agents keep their tickets\" is off".to_owned(),
+                (Some(id), Some(keepers)) if !keepers.contains(&id) => format!(
+                    "they have never been online, are absent, or have the limit of {OPEN_MAX_PER_AGENT} open \
+                     conversations; they must go online, and be below it, before the import"
+                ),
+                _ if *count > u64::from(OPEN_MAX_PER_AGENT) => {
+                    format!("only those above the limit of {OPEN_MAX_PER_AGENT} open conversations per agent")
+                }
+                _ => return None,
             };
             let name = one_line(&agent.name, ATTRIBUTE_BYTES_MAX);
             Some(format!(
@@ -167,8 +173,26 @@ impl<H: Host> Destination<'_, H> {
                     Some(Rejected { line: item.customer_line.unwrap_or(item.line), cause: cause.into() }),
                 ))
             }
-            stored => stored.map(|()| (Some(session), None)),
+            stored => {
+                stored?;
+                self.store_restrictions(session, customer).await.map(|()| (Some(session), None))
+            }
         }
+    }
+
+    /// Stores the customer's unsubscribes and block. An import never removes either.
+    async fn store_restrictions(&self, session: SessionId, customer: &Customer) -> Result<(), Error> {
+        let site = self.site;
+        for text in &customer.unsubscribed {
+            let Some(address) = chat::identifier_hash(site, IdentifierKind::Email, text) else { continue };
+            self.propose(Command::SetSubscription { site, address, is_unsubscribed: true }).await?;
+        }
+        let until_ms = customer.blocked_until_ms.filter(|until_ms| *until_ms > self.host.now_ms());
+        if until_ms.is_some() {
+            let change = Box::new(DirectoryChange::Block { session, until_ms });
+            self.propose(Command::Directory { site, change }).await?;
+        }
+        Ok(())
     }
 
     async fn store_conversation(
@@ -445,7 +469,6 @@ fn cause_of(error: Error) -> Result<String, Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::format::Customer;
     use futures_util::FutureExt;
     use host::FakeHost;
 
@@ -498,6 +521,22 @@ mod tests {
         let stored = destination(&host).store(&batch).now_or_never().unwrap().unwrap();
         assert_eq!(stored.rejected.iter().map(|one| one.line).collect::<Vec<_>>(), [2]);
         assert!(stored.sessions[0].is_some());
+    }
+
+    #[test]
+    fn customers_unsubscribes_and_block_are_stored() {
+        let host = FakeHost::default();
+        let (send, calls) = std::sync::mpsc::sync_channel(64);
+        host.state().responder = Some(Box::new(move |call: &ShardCall| {
+            send.send(format!("{call:?}")).unwrap();
+            Some(Ok(proto::peer::ShardReply::Done))
+        }));
+        let customer = r#"{"id":"7","name":"Mia","unsubscribed":["mia@a.org"],"blocked_until_ms":9000000000000}"#;
+        let item = Item { customer: Some(serde_json::from_str(customer).unwrap()), ..Item::default() };
+        let batch = Batch { source: "crm".into(), items: vec![item], ..Batch::default() };
+        destination(&host).store(&batch).now_or_never().unwrap().unwrap();
+        let calls: String = calls.try_iter().collect();
+        assert!(calls.contains("is_unsubscribed: true") && calls.contains("until_ms: Some(9000000000000)"), "{calls}");
     }
 
     #[test]
@@ -594,6 +633,9 @@ mod tests {
         let [bo, fred] = destination.owner_warnings(&batch, Some(&[AgentId(1)])).try_into().unwrap();
         assert!(bo.contains("of Bo") && bo.contains("never been online") && fred.contains("no agent"), "{bo} {fred}");
         assert!(destination.owner_warnings(&batch, None)[0].ends_with("is off"));
+        let large = Batch { owners: vec![(owner("Ann").0, 10_001)], ..Batch::default() };
+        let [ann] = destination.owner_warnings(&large, Some(&[AgentId(1)])).try_into().unwrap();
+        assert!(ann.contains("limit of 10000") && bo.contains("limit of 10000"), "{ann} {bo}");
     }
 
     #[test]

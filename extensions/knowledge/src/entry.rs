@@ -34,6 +34,8 @@ const SOURCE_NAME_BYTES_MAX: usize = 64;
 /// Maximum length of a page's title or a heading in [`Origin`], in bytes of UTF-8.
 pub const TITLE_BYTES_MAX: usize = 200;
 pub const OTHER_TITLES_MAX: usize = 20;
+/// Maximum number of former names per entry.
+const FORMER_NAMES_MAX: usize = 10;
 /// HTML has this many levels of headings.
 pub const HEADINGS_MAX: usize = 6;
 
@@ -84,6 +86,10 @@ pub struct Entry {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 6)]
     pub buttons: Vec<Button>,
+    /// The entry's earlier names, oldest first. Their addresses in the help center redirect to the article.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 10)]
+    pub former_names: Vec<String>,
 }
 
 /// Who gets an entry: only `agents`, also `bots` and their visitors, or also the `public` help center.
@@ -193,6 +199,7 @@ impl Default for Entry {
             ask: Vec::new(),
             call: String::new(),
             buttons: Vec::new(),
+            former_names: Vec::new(),
         }
     }
 }
@@ -204,6 +211,13 @@ impl Entry {
             Ok(Value::Object(fields)) => fields,
             _ => unreachable!("an entry is a struct of plain data"),
         }
+    }
+
+    /// Records a change of the entry's name. The oldest names are forgotten first.
+    pub fn record_rename(&mut self, old: &str, new: &str) {
+        self.former_names.retain(|name| name != old && name != new);
+        self.former_names.push(old.to_owned());
+        self.former_names.drain(..self.former_names.len().saturating_sub(FORMER_NAMES_MAX));
     }
 
     /// Only bots run guided flows. A flow is therefore never published, and is turned off if bots must not use it.
@@ -279,6 +293,10 @@ impl Entry {
         }
         if !self.bots.iter().all(|bot| is_line(bot, BOT_NAME_BYTES_MAX)) {
             return Err(format!("a bot name must be 1 to {BOT_NAME_BYTES_MAX} bytes long"));
+        }
+        let is_name = |name: &String| check_name(name) == Ok(name.as_str());
+        if self.former_names.len() > FORMER_NAMES_MAX || !self.former_names.iter().all(is_name) {
+            return Err(format!("former_names must be at most {FORMER_NAMES_MAX} valid entry names"));
         }
         self.check_article()?;
         if let Some(Origin { name, page, title, headings, other_titles, .. }) = &self.source {
@@ -430,6 +448,17 @@ mod tests {
             entry.follow_source(Visibility::Agents, Visibility::Public);
             assert_eq!((entry.agents_only, entry.public), (agents_only, !agents_only));
         }
+    }
+
+    #[test]
+    fn entry_remembers_its_newest_names_once_each() {
+        let mut entry = Entry::default();
+        for (old, new) in [("A", "B"), ("B", "A"), ("A", "C")] {
+            entry.record_rename(old, new);
+        }
+        assert_eq!(entry.former_names, ["B", "A"]);
+        (0..9).for_each(|number| entry.record_rename(&number.to_string(), "C"));
+        assert_eq!((entry.former_names.len(), entry.former_names[0].as_str()), (FORMER_NAMES_MAX, "A"));
     }
 
     #[test]

@@ -9,6 +9,7 @@ mod docx;
 mod html;
 mod json;
 mod markdown;
+mod mdx;
 mod number_format;
 mod pdf;
 mod sitemap;
@@ -24,7 +25,9 @@ mod table;
 mod collector;
 mod inline;
 mod links;
+mod lists;
 mod text;
+mod typed;
 
 pub use self::csv::{CSV_DELIMITERS, CsvField, csv_fields};
 pub use sitemap::gunzip;
@@ -171,7 +174,8 @@ pub fn parse(options: &ImportOptions, bytes: &[u8]) -> Result<Parsed> {
 }
 
 fn read_text(text: &str, stem: &str, extension: &str, out: &mut Collector) -> Result {
-    let text = without_fence(text);
+    let converted = (extension == "mdx").then(|| mdx::to_markdown(text));
+    let text = without_fence(converted.as_deref().unwrap_or(text));
     let start = text.trim_start();
     if start.is_empty() {
         return Err(ImportError::Invalid("the file is empty".into()));
@@ -205,7 +209,8 @@ fn read_text(text: &str, stem: &str, extension: &str, out: &mut Collector) -> Re
     } else if extension.starts_with("json") && !has_markup {
         json::read(text, out)
     } else {
-        document::read(markdown::parts(text, out)?, stem, out)
+        let escaped = (extension == "txt").then(|| typed::escape_backslashes(text));
+        document::read(markdown::parts(escaped.as_deref().unwrap_or(text), out)?, stem, out)
     }
 }
 

@@ -17,6 +17,9 @@ const BODY_BYTES_MAX: usize = 8 << 20;
 const TOKENS_MAX: u64 = 10_000_000;
 /// About right for Chinese, and a little cautious for English.
 const BYTES_PER_TOKEN: usize = 3;
+/// Ollama cuts a long prompt to half of its context, and reports success (ollama/ollama#17427). No context is below
+/// 2,048 tokens, so a lower count is a placeholder.
+const CUT_PROMPT_TOKENS_MIN: u64 = 1_000;
 
 /// What the LLM decided to do with a question. Assist tasks always end in `Answer`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,16 +55,19 @@ pub struct Call {
     decoder: Decoder,
     reader: Reader,
     request_bytes: usize,
+    /// A model that has read fewer tokens did not get the whole prompt.
+    prompt_tokens_min: u64,
     body_bytes: usize,
     output_bytes: usize,
     /// How much of the reader's text `push` has returned.
     streamed_bytes: usize,
-    /// Dify replaced the text, so streaming has stopped.
+    /// Dify replaced the text, or the reply is invalid, so streaming has stopped.
     is_streaming_stopped: bool,
     has_output: bool,
     reported_tokens: u64,
     conversation_id: Option<String>,
-    reply: Option<Reply>,
+    /// An invalid reply fails only at the end, because the usage that follows it can show the cause.
+    reply: Option<Result<Reply, Error>>,
     error: Option<Error>,
     is_done: bool,
 }
@@ -121,7 +127,7 @@ impl Call {
             }
         }
         let tokens = self.tokens();
-        let reply = self.reply.ok_or(Error::Incomplete)?;
+        let reply = self.reply.unwrap_or(Err(Error::Incomplete))?;
         Ok(Reply { tokens, conversation_id: self.conversation_id, ..reply })
     }
 
@@ -130,6 +136,7 @@ impl Call {
         let call = Self {
             parser: Parser::default(),
             decoder: Decoder::new(endpoint.format),
+            prompt_tokens_min: tokens_min(&prompt),
             reader: Reader::new(prompt),
             request_bytes: request.body().len(),
             body_bytes: 0,
@@ -166,6 +173,10 @@ impl Call {
         for update in self.decoder.decode(event)? {
             match update {
                 Update::Tokens(tokens) => self.reported_tokens = self.reported_tokens.max(tokens.min(TOKENS_MAX)),
+                Update::PromptTokens(tokens) if (CUT_PROMPT_TOKENS_MIN..self.prompt_tokens_min).contains(&tokens) => {
+                    return Err(Error::ContextFull);
+                }
+                Update::PromptTokens(_) => {}
                 Update::ConversationId(id) => self.conversation_id = Some(id),
                 Update::Failed(error) => return Err(error),
                 Update::Done if self.reply.is_some() => self.is_done = true,
@@ -180,11 +191,15 @@ impl Call {
                     self.push_output(&text)?;
                 }
                 Update::Truncated if self.reader.shape != OutputShape::Ping => return Err(self.truncation_error()),
-                Update::Stop | Update::Truncated => self.reply = Some(self.reader.finish()?),
+                Update::Stop | Update::Truncated => {
+                    let reply = self.reader.finish();
+                    self.is_streaming_stopped |= reply.is_err();
+                    self.reply = Some(reply);
+                }
                 // Nothing but the end marker was understood, so the service probably uses another format.
                 Update::Done if !self.has_output && self.reported_tokens == 0 => return Err(Error::Protocol),
                 Update::Done => {
-                    self.reply = Some(self.reader.finish()?);
+                    self.reply = Some(Ok(self.reader.finish()?));
                     self.is_done = true;
                 }
             }
@@ -207,4 +222,12 @@ impl Call {
         self.output_bytes += bytes;
         if self.output_bytes > OUTPUT_BYTES_MAX { Err(Error::TooLong) } else { Ok(()) }
     }
+}
+
+/// A cautious lower bound: a token for 6 letters or digits, or for 2.4 Chinese, Japanese or Korean characters.
+/// Spaces and punctuation do not count, because one token can hold a long run of them.
+fn tokens_min(prompt: &Prompt) -> u64 {
+    let twelfths = |c: char| if ('\u{2e80}'..='\u{d7af}').contains(&c) { 5 } else { 2 };
+    let chars = prompt.system.chars().chain(prompt.turns.iter().flat_map(|turn| turn.text.chars()));
+    chars.filter(|c| c.is_alphanumeric()).map(twelfths).sum::<u64>() / 12
 }

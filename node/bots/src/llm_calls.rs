@@ -220,6 +220,7 @@ impl Bots {
         let timeout = self.llm_timeout(site, llm, purpose);
         let mut charge = TokenUsageGuard { bots: self, site, connector: &llm.name, tokens: 0 };
         let mut first_failure = None;
+        let mut has_streamed = false;
         loop {
             let (mut request, call) = make(&endpoint)?;
             // Unmasked text must not follow a redirect to another host.
@@ -227,12 +228,21 @@ impl Bots {
                 request = host::without_secret(request);
             }
             let attempt = self.outbound.admit(&self.site_name(site.id), request)?;
-            let result = stream(&attempt, call, timeout, &mut charge, &mut on_text).await;
+            // A cut prompt shows only after its reply. A retry must not add to that text.
+            let is_muted = has_streamed;
+            let mut forward = |text: &str| {
+                has_streamed |= !text.is_empty();
+                on_text(if is_muted { "" } else { text });
+            };
+            let result = stream(&attempt, call, timeout, &mut charge, &mut forward).await;
             let response = result.as_ref().err().and_then(|failure| failure.response.as_ref());
             let is_schema_refused = response.is_some_and(|(status, _)| llm::should_retry_plain(*status));
             let is_outage = matches!(result, Err(Failure { error: LlmError::Outage(_), .. }));
             self.outbound.record(&attempt, is_schema_refused || !is_outage);
-            if matches!(result, Err(Failure { error: LlmError::ContextFull, .. })) && endpoint.halve_sources() {
+            // A bot's final answer replaces the streamed text, but text in an agent's composer stays.
+            let can_retry = !has_streamed || matches!(purpose, Purpose::Answer(_));
+            let is_context_full = matches!(result, Err(Failure { error: LlmError::ContextFull, .. }));
+            if is_context_full && can_retry && endpoint.halve_sources() {
                 continue;
             }
             if is_schema_refused && !std::mem::replace(&mut endpoint.plain, true) {

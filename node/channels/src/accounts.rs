@@ -31,8 +31,6 @@ const CALLS_MAX: usize = 16;
 /// The same for a mailbox, where each send is a connection. Source: Microsoft, "Message storage and concurrent
 /// connection throttling for SMTP Authenticated Submission".
 const CONNECTIONS_MAX: usize = 3;
-/// How long a message or file is retried, in milliseconds.
-pub(crate) const GIVE_UP_MS: u64 = 86_400_000;
 /// The maximum concurrent uploads and downloads per account.
 pub const TRANSFERS_MAX: u32 = 16;
 /// The maximum number of verified callbacks being stored per account.

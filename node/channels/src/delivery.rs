@@ -3,7 +3,7 @@
 //! Invariant: a session has one part in flight, and the next one starts after the result is in the log. A failover
 //! repeats at most that part.
 
-use super::accounts::{self, GIVE_UP_MS, LiveAccount};
+use super::accounts::{self, LiveAccount};
 use super::mailer::sender::{self, EmailSender};
 use super::receive::{count, record};
 use super::transfers::Transfers;
@@ -14,6 +14,7 @@ use channels::inbound::Outcome;
 use channels::outbound::{Piece, add_quote, quoted_seq};
 use channels::{Body, Failure, LeftOut, Part, held, inbound, window};
 use chat::delivery::webhook_delivery::{PAUSE_MS_MAX, PAUSE_MS_MIN};
+use chat::limits::GIVE_UP_MS;
 use chat::{ChannelTask, ChannelWork};
 use cluster::shard::Shard;
 use host::Host;

@@ -61,23 +61,27 @@ const REFUSED_BYTES_MAX: usize = 14 << 10;
 /// It is neither for one of the site's mailboxes nor for a chat. After a temporary error, deliver the email again.
 pub async fn receive(app: &Data<App>, site: SiteId, raw: Bytes, size_limit: Option<usize>) -> Result<Arrival, Error> {
     let accounts = accounts::mailboxes(app, site);
-    let (mut at, mut email) = read_for(app, &accounts, raw.clone(), size_limit).await?;
+    let (mut positions, mut email) = read_for(app, &accounts, raw.clone(), size_limit).await?;
     email.refusal = size_limit.map(|_| 413).or(email.refusal);
     // A reply that went through the cluster's mailer bounces to the mailer's address.
     if let Some(session) = email.bounced_session() {
         match sessions::read_session(app, session).await.map_err(Error::from) {
             Ok(view) => {
-                at = accounts
-                    .iter()
-                    .position(|one| view.link.as_ref().is_some_and(|link| link.account == one.name))
-                    .or(at)
+                let sender =
+                    accounts.iter().position(|one| view.link.as_ref().is_some_and(|link| link.account == one.name));
+                positions = sender.map_or(positions, |at| vec![at]);
             }
             Err(error) if error.is_temporary() => return Err(error),
             Err(_) => {}
         }
     }
-    if let Some(at) = at {
-        return Box::pin(store(app, &accounts[at], email)).await;
+    // After an error the email is delivered again, and the mailboxes that have it see a duplicate.
+    let mut arrivals = Vec::new();
+    for at in positions {
+        arrivals.push(Box::pin(store(app, &accounts[at], email.clone())).await?);
+    }
+    if let Some(arrival) = arrivals.into_iter().min_by_key(rank) {
+        return Ok(arrival);
     }
     let mut mailbox = accounts.first().map(|account| Fallback { account, email, is_addressed: false });
     // It may have been meant for a mailbox, so the first one lists it. The route still refuses it.
@@ -97,16 +101,25 @@ pub async fn receive(app: &Data<App>, site: SiteId, raw: Bytes, size_limit: Opti
     Box::pin(chat_answers::store(app, site, received?, mailbox)).await
 }
 
-/// Reads an email, and finds the position in `accounts` of the mailbox that it is addressed to.
+/// The route returns the result with the lowest rank, so it refuses an email only if every mailbox does.
+fn rank(arrival: &Arrival) -> u8 {
+    match arrival {
+        Arrival::Message(_, stored) => u8::from(stored.dup),
+        Arrival::Bounce(_) | Arrival::Ignored(_) => 2,
+        Arrival::Refused(..) => 3,
+    }
+}
+
+/// Reads an email, and finds the positions in `accounts` of the mailboxes that receive it.
 async fn read_for(
     app: &Data<App>,
     accounts: &[Arc<LiveAccount>],
     raw: Bytes,
     size_limit: Option<usize>,
-) -> Result<(Option<usize>, Incoming), Error> {
+) -> Result<(Vec<usize>, Incoming), Error> {
     let mailboxes: Vec<String> = accounts.iter().map(|account| account.get("address").to_owned()).collect();
     let parse = move || {
-        Incoming::read_leniently(raw, size_limit).map(|email| (email.find_recipient_mailbox(&mailboxes), email))
+        Incoming::read_leniently(raw, size_limit).map(|email| (email.find_recipient_mailboxes(&mailboxes), email))
     };
     NodeHost(app.clone()).parse(parse).await?
 }

@@ -1,8 +1,8 @@
 //! Answers a search at the leader of a shard. The index returns candidates, and their texts are read from the shard.
 //! Invariant: a result belongs to the requesting site, and its text is the current one in the serving shard. So a
-//! recalled text is never shown, even if the index has not processed the recall yet.
+//! recalled or erased text is never found, even if the index has not processed the change yet.
 
-use super::changes::is_undone;
+use super::changes::{is_undone, with_file_names};
 use super::collect::Candidate;
 use super::index::{IndexError, Search};
 use super::query::ParsedQuery;
@@ -94,14 +94,23 @@ pub async fn answer(
     let next = page.at.filter(|_| has_more || stopped_early);
     let hits = page.hits;
     let shown = cluster::blocking(move || {
-        let show = |(hit, text): (SearchHit, String)| SearchHit { snippet: snippet(&text, wanted.as_ref()), ..hit };
-        hits.into_iter().map(show).collect()
+        // An erasure rewrites headers in place, so the index may still have words that a text has lost.
+        let matches =
+            |text: &String| !text.is_empty() && wanted.as_ref().is_none_or(|wanted| wanted.has_words_in(text));
+        let show = |(hit, texts): (SearchHit, Texts)| {
+            let text = texts.into_iter().find(matches)?;
+            Some(SearchHit { snippet: snippet(&text, wanted.as_ref()), ..hit })
+        };
+        hits.into_iter().filter_map(show).collect()
     });
     match shown.await {
         Ok(hits) => ShardReply::SearchResults(SearchPage { hits, next, behind: head.saturating_sub(known) }),
         Err(error) => failed(shard, &error),
     }
 }
+
+/// A message's text, and that text with the names of its files. The snippet is from the first that matches.
+type Texts = [String; 2];
 
 fn failed(shard: &Shard, error: &dyn std::fmt::Display) -> ShardReply {
     metrics::counter!("chat_search_errors_total").increment(1);
@@ -125,7 +134,7 @@ struct CandidateFilter<'a> {
     /// The sessions read so far; `None` for one that the filters exclude.
     known: BTreeMap<SessionId, Option<SessionView>>,
     /// The results, each with its whole text.
-    hits: Vec<(SearchHit, String)>,
+    hits: Vec<(SearchHit, Texts)>,
     /// The position of the last candidate that was checked.
     at: Option<proto::peer::search::SearchPosition>,
     /// How many candidates of the current slice were checked. If one is in the archive, the slice is read again from
@@ -162,7 +171,7 @@ impl CandidateFilter<'_> {
         state: &chat::Shard,
         rows: &dyn Rows,
         found: &Candidate,
-    ) -> Result<Option<(SearchHit, String)>, ApplyError> {
+    ) -> Result<Option<(SearchHit, Texts)>, ApplyError> {
         let session = found.place.session;
         let view = match self.known.get(&session) {
             Some(view) => view,
@@ -174,11 +183,19 @@ impl CandidateFilter<'_> {
         let Some(view) = view else { return Ok(None) };
         let Some(event) = state.event(rows, session, found.text_seq)? else { return Ok(None) };
         if let EventBody::Headers(email) = &event.body
-            && is_undone(state, rows, session, email)?
+            && (email.headers.is_cleared() || is_undone(state, rows, session, email)?)
         {
             return Ok(None);
         }
         let Some((from, by, text)) = author_and_text(&event, found) else { return Ok(None) };
+        // An edit leaves the files on its message.
+        let is_edited = found.text_seq != found.place.seq;
+        let message = if is_edited { state.event(rows, session, found.place.seq)? } else { Some(event) };
+        let Some(message) = message else { return Ok(None) };
+        let with_files = with_file_names(&text, &message.body);
+        if with_files.is_empty() {
+            return Ok(None);
+        }
         let hit = SearchHit {
             place: found.place,
             visitor: view.visitor,
@@ -189,7 +206,7 @@ impl CandidateFilter<'_> {
             labels: view.labels.clone(),
             snippet: Vec::new(),
         };
-        Ok(Some((hit, text)))
+        Ok(Some((hit, [text, with_files])))
     }
 
     fn matches_filters(&self, view: &SessionView) -> bool {
@@ -216,5 +233,5 @@ fn author_and_text(event: &Event, found: &Candidate) -> Option<(Party, SaidBy, S
         (_, Some((from, Act::Edit { seq, text }))) if *seq == found.place.seq => (from, text),
         _ => return None,
     };
-    (!text.is_empty()).then(|| (from, found.by, text.to_owned()))
+    Some((from, found.by, text.to_owned()))
 }

@@ -8,6 +8,7 @@ use cluster::shard::Shard;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::Act;
+use proto::model::attachment::Attachment;
 use proto::model::channel::{DEVICE, DEVICE_EMAIL};
 use proto::model::thread::HeadersEvent;
 use proto::peer::search::{SaidBy, SearchPosition};
@@ -31,8 +32,10 @@ pub fn push_changes(
     let place = SearchPosition { ts_ms: event.ts_ms, session, seq: event.seq };
     let change = match &event.body {
         // The message was recalled later.
-        EventBody::Message { text, .. } if text.is_empty() => Change::Remove { session, seq: event.seq },
-        EventBody::Message { from, text, .. } => put(place, author_of(*from), text, false),
+        body @ EventBody::Message { .. } if chat::is_recalled(body) => Change::Remove { session, seq: event.seq },
+        body @ EventBody::Message { from, text, .. } => {
+            put(place, author_of(*from), &with_file_names(text, body), false)
+        }
         EventBody::Act { from, act: Act::Ask { text, .. }, .. } => put(place, author_of(*from), text, false),
         // Nearly every email reply has trimmed lines, with the same names and subjects. A signature is worth finding.
         body if chat::trimmed_note_target(body).is_some() && !has_signature(body) => return Ok(()),
@@ -55,11 +58,11 @@ pub fn push_changes(
         EventBody::Act { from, act: Act::Edit { seq, text }, .. } => {
             let edited = shard.peek_blocking(|state, rows| state.event(rows, session, *seq)).map_err(unreadable)?;
             let is_kept =
-                |event: &Arc<Event>| matches!(&event.body, EventBody::Message { text, .. } if !text.is_empty());
+                |event: &Arc<Event>| matches!(event.body, EventBody::Message { .. }) && !chat::is_recalled(&event.body);
             match edited.filter(is_kept).filter(|_| !text.is_empty()) {
                 Some(edited) => {
                     let place = SearchPosition { ts_ms: edited.ts_ms, session, seq: *seq };
-                    put(place, author_of(*from), text, true)
+                    put(place, author_of(*from), &with_file_names(text, &edited.body), true)
                 }
                 None => Change::Remove { session, seq: *seq },
             }
@@ -94,6 +97,17 @@ pub fn push_changes(
     Ok(())
 }
 
+/// The text of a message or note, followed by the names of its files, one per line.
+pub(crate) fn with_file_names(text: &str, body: &EventBody) -> String {
+    let files: &[Attachment] = match body {
+        EventBody::Message { attachments, .. } => attachments,
+        EventBody::Private(private) => &private.attachments,
+        _ => &[],
+    };
+    let lines = Some(text).filter(|text| !text.is_empty()).into_iter().chain(files.iter().map(|file| &*file.name));
+    lines.collect::<Vec<_>>().join("\n")
+}
+
 fn has_signature(body: &EventBody) -> bool {
     matches!(body.act(), Some((_, Act::Note { text, .. })) if text.contains("\n-- \n"))
 }
@@ -106,9 +120,12 @@ fn read_again(shard: &Shard, site: SiteId, session: SessionId, seq: u64) -> Resu
         (EventBody::Headers(email), _) if email.of > 0 && !email.headers.is_cleared() => {
             (author_of(email.from), email.headers.search_text())
         }
-        (_, Some((_, Act::Note { text, .. }))) if !text.is_empty() => (SaidBy::Note, text.clone()),
+        (body, Some((_, Act::Note { text, .. }))) => (SaidBy::Note, with_file_names(text, body)),
         _ => return Ok(Change::Remove { session, seq }),
     };
+    if text.is_empty() {
+        return Ok(Change::Remove { session, seq });
+    }
     let place = SearchPosition { ts_ms: event.ts_ms, session, seq };
     let message = IndexedMessage { site, place, text_seq: seq, by, text: text.into() };
     Ok(Change::Put { message, replaces_existing: true })

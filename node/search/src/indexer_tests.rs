@@ -12,10 +12,11 @@ use cluster::node::ClusterNode;
 use cluster::shard::Shard;
 use futures_util::future::BoxFuture;
 use node_base::bare_node::{self, TestArchive};
-use proto::ids::{SessionId, ShardId, SiteId, VisitorId};
-use proto::log::command::{Command, Party};
+use proto::ids::{AttachmentId, SessionId, ShardId, SiteId, VisitorId};
+use proto::log::command::{Command, Party, SecretBytes};
 use proto::model::action::Act;
 use proto::model::archive::{ArchiveChange, ArchivedObject, ArchivedRange};
+use proto::model::attachment::{Attachment, UrlSecret, Variant};
 use proto::model::channel::DEVICE_EMAIL;
 use proto::peer::{ShardCall, ShardReply};
 use proto::version::SERVED_MIN;
@@ -111,6 +112,44 @@ fn catch_up(indexer: &mut ReplicaIndexer) -> Arc<Index> {
 fn create_index_with(dir: &Path, progress: Progress) {
     let (index, _) = Index::open(dir, "test").unwrap();
     index.writer().unwrap().commit(progress).unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn file_names_are_found_until_their_message_is_recalled() {
+    let node = Node::start().await;
+    let session = SessionId(1);
+    let by = Party::Visitor;
+    for (n, name, text) in [(1_u64, "invoice_4711.pdf", ""), (2, "receipt.pdf", "see")] {
+        let id = AttachmentId(u128::from(n));
+        let bytes = SecretBytes(vec![9]);
+        let variant = Variant::Whole;
+        node.propose(Command::AttachmentChunk { session, attachment: id, by, variant, number: 0, bytes }).await;
+        let media = "application/pdf".into();
+        let secret = UrlSecret([5; 16]);
+        let attachment =
+            Attachment { id, name: name.into(), media, bytes: 1, width: 0, height: 0, thumbnail: 0, secret };
+        node.propose(Command::AttachmentDone { session, by, attachment, source: [1; 32], sha256: [2; 32] }).await;
+        let cid = format!("c{n}").into();
+        let text = text.into();
+        let attachments = vec![id];
+        node.propose(Command::Send {
+            session,
+            from: by,
+            device: "d".into(),
+            n,
+            cid,
+            text,
+            reply_to: None,
+            attachments,
+        })
+        .await;
+    }
+    let mut indexer = node.indexer();
+    assert_eq!(found(&catch_up(&mut indexer), SITE, "invoice 4711"), [1]);
+    node.act(3, Act::Edit { seq: 2, text: "look".into() }).await;
+    node.act(4, Act::Recall { seq: 1 }).await;
+    let index = catch_up(&mut indexer);
+    assert_eq!((found(&index, SITE, "look receipt.pdf"), found(&index, SITE, "invoice")), (vec![2], vec![]));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

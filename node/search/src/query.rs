@@ -2,7 +2,7 @@
 //! Invariant: every condition contains the site, so that texts of other sites cannot be found.
 
 use super::schema::Fields;
-use super::words::{Word, numbers_of_query};
+use super::words::{Word, spellings, words_of_query, words_of_text};
 use proto::ids::SiteId;
 use std::collections::BTreeSet;
 use tantivy::query::{BooleanQuery, PhraseQuery, Query, TermQuery};
@@ -30,13 +30,13 @@ pub struct ParsedQuery {
     parts: Vec<Part>,
 }
 
-/// A part matches a text that contains all of its phrases. If the phrases are the digit groups of one number, the part
-/// also matches that number without separators (`whole`).
+/// A part matches a text that contains its phrase or one of its spellings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Part {
-    /// Each phrase is one word, or the words inside quotation marks, which must follow each other.
-    phrases: Vec<Vec<Word>>,
-    whole: Option<Word>,
+    /// One word, or the words inside quotation marks, which must follow each other.
+    phrase: Vec<Word>,
+    /// The other spellings of the identifiers that contain the whole phrase.
+    spellings: Vec<Word>,
 }
 
 impl ParsedQuery {
@@ -52,31 +52,32 @@ impl ParsedQuery {
         }
         let (mut parts, mut is_quoted) = (Vec::new(), false);
         for text in text.split(['"', '“', '”', '＂']) {
-            let mut numbers = numbers_of_query(text);
-            if is_quoted && !numbers.is_empty() {
-                // A quoted number also matches however its digits are grouped.
-                let whole = if numbers.len() == 1 { numbers[0].1.take() } else { None };
-                let phrase = numbers.into_iter().flat_map(|(words, _)| words).collect();
-                parts.push(Part { phrases: vec![phrase], whole });
-            } else {
-                let part = |(words, whole): (Vec<Word>, Option<Word>)| Part {
-                    phrases: words.into_iter().map(|word| vec![word]).collect(),
-                    whole,
-                };
-                parts.extend(numbers.into_iter().map(part));
+            let words = words_of_query(text);
+            let others = spellings(text, &words);
+            let length = if is_quoted { words.len().max(1) } else { 1 };
+            for (start, phrase) in words.chunks(length).enumerate() {
+                let covering = others.iter().filter(|it| it.parts.start <= start && start + length <= it.parts.end);
+                parts.push(Part { phrase: phrase.to_vec(), spellings: covering.map(|it| it.word.clone()).collect() });
             }
             is_quoted = !is_quoted;
         }
-        match parts.iter().flat_map(|part| &part.phrases).map(Vec::len).sum() {
+        match parts.iter().map(|part| part.phrase.len()).sum() {
             0 => Err(QueryError::NoWords),
             1..=QUERY_WORDS_MAX => Ok(Some(ParsedQuery { parts })),
             _ => Err(QueryError::TooManyWords),
         }
     }
 
+    /// Whether a text has the words of every part, in any order.
+    pub(crate) fn has_words_in(&self, text: &str) -> bool {
+        let known: BTreeSet<String> = words_of_text(text).into_iter().map(|word| word.text).collect();
+        let is_known = |word: &Word| known.contains(&word.text);
+        self.parts.iter().all(|part| part.spellings.iter().any(is_known) || part.phrase.iter().all(is_known))
+    }
+
     /// All words of the search text.
     pub fn words(&self) -> BTreeSet<&str> {
-        let words = self.parts.iter().flat_map(|part| part.phrases.iter().flatten().chain(&part.whole));
+        let words = self.parts.iter().flat_map(|part| part.phrase.iter().chain(&part.spellings));
         words.map(|word| word.text.as_str()).collect()
     }
 }
@@ -86,24 +87,15 @@ pub fn query(fields: &Fields, site: SiteId, wanted: Option<&ParsedQuery>) -> Box
     let Some(wanted) = wanted else {
         return Box::new(TermQuery::new(fields.site(site), IndexRecordOption::Basic));
     };
-    let mut seen = BTreeSet::new();
-    let mut parts: Vec<Box<dyn Query>> = Vec::new();
-    for Part { phrases, whole } in &wanted.parts {
-        if let Some(whole) = whole {
-            let grouped = phrases.iter().map(|phrase| phrase_query(fields, site, phrase)).collect();
-            parts.push(Box::new(BooleanQuery::union(vec![
-                all_of(grouped),
-                phrase_query(fields, site, std::slice::from_ref(whole)),
-            ])));
-            continue;
+    let part_query = |part: &Part| -> Box<dyn Query> {
+        let exact = phrase_query(fields, site, &part.phrase);
+        if part.spellings.is_empty() {
+            return exact;
         }
-        for phrase in phrases {
-            if phrase.len() > 1 || seen.insert(&phrase[0].text) {
-                parts.push(phrase_query(fields, site, phrase));
-            }
-        }
-    }
-    all_of(parts)
+        let others = part.spellings.iter().map(|word| phrase_query(fields, site, std::slice::from_ref(word)));
+        Box::new(BooleanQuery::union(others.chain([exact]).collect()))
+    };
+    all_of(wanted.parts.iter().map(part_query).collect())
 }
 
 fn all_of(mut parts: Vec<Box<dyn Query>>) -> Box<dyn Query> {
@@ -128,7 +120,7 @@ mod tests {
 
     fn phrases(text: &str) -> Vec<Vec<String>> {
         let wanted = ParsedQuery::read(text).unwrap().unwrap();
-        let phrases = wanted.parts.into_iter().flat_map(|part| part.phrases);
+        let phrases = wanted.parts.into_iter().map(|part| part.phrase);
         phrases.map(|words| words.into_iter().map(|word| word.text).collect()).collect()
     }
 
@@ -143,6 +135,14 @@ mod tests {
             "an open quotation ends with the text"
         );
         assert_eq!(phrases("\"\" a"), [["a"]]);
+    }
+
+    #[test]
+    fn text_that_has_lost_a_word_no_longer_matches() {
+        let matches = |query: &str, text: &str| ParsedQuery::read(query).unwrap().unwrap().has_words_in(text);
+        assert!(matches("doors quill", "Door\nQuill mia@example.org"));
+        assert!(!matches("doors quill", "Door\nKim kim@example.org"));
+        assert!(matches("退款", "申请退款") && matches("0170 1234567", "call 01701234567"));
     }
 
     #[test]

@@ -92,15 +92,46 @@ fn search_ignores_case_accents_and_number_grouping() {
         ("cafe", vec![2, 1]),
         ("café", vec![2, 1]),
         ("ＣＡＦＥ", vec![2, 1]),
-        ("1701234567", vec![3]),
-        ("170 1234567", vec![3]),
-        ("0170-123 45 67", vec![4]),
+        ("1701234567", vec![4, 3]),
+        ("170 1234567", vec![4, 3]),
+        ("0170-123 45 67", vec![4, 3]),
         ("\"123 4567\"", vec![3]),
         ("order 2024-12", vec![4, 3]),
         ("12 2024", vec![3]),
         ("2024", vec![4, 3]),
     ] {
         assert_eq!(found(&index, SITE, text), seqs, "{text}");
+    }
+}
+
+#[test]
+fn identifiers_are_found_however_they_are_typed() {
+    let cases = [
+        ("order AB-10442 is late", &["AB10442", "ab 10442", "#ＡＢ－１０４４２", "late ab10442"][..]),
+        ("order ORD77812", &["ORD-77812", "ord 77812", "77812", "\"ORD-77812\""]),
+        ("parcel 1Z999AA10123456784", &["1Z 999 AA1 01 2345 6784"]),
+        ("parcel RR 123 456 785 GB", &["RR123456785GB"]),
+        ("call +44 20 7946 0148", &["020 7946 0148", "00442079460148", "+44 (0)20 7946 0148"]),
+        ("call 0170 7654321", &["+491707654321", "call +49 170 765 43 21"]),
+        ("电话13800138000", &["+86 138 0013 8000", "１３８－００１３－８０００"]),
+        ("call (202) 555-0147", &["+1 202 555 0147", "2025550147"]),
+        ("to FR14 2004 1010 0505 0001 3M02 606", &["FR1420041010050500013M02606"]),
+        ("I am O’Brien", &["obrien", "O'Brien"]),
+        ("ask Annemarie", &["Anne-Marie"]),
+        ("order #000731", &["731", "#0731"]),
+        ("see 2024_5581", &["20245581"]),
+    ];
+    let dir = tempfile::tempdir().unwrap();
+    let all: Vec<_> = (1..).zip(cases).map(|(seq, (text, _))| message(SITE, 1, seq, text)).collect();
+    let (index, _writer) = index_of(dir.path(), &all);
+    for (seq, (text, typed)) in (1_u64..).zip(cases) {
+        for typed in typed {
+            assert_eq!(found(&index, SITE, typed), [seq], "{typed}");
+            assert!(ParsedQuery::read(typed).unwrap().unwrap().has_words_in(text), "{typed}");
+        }
+    }
+    for other in ["XY10442", "ORD-7781", "+86 139 0013 8000"] {
+        assert_eq!(found(&index, SITE, other), [0; 0], "{other}");
     }
 }
 
@@ -247,7 +278,7 @@ fn damaged_foreign_or_outdated_index_is_detected() {
     assert!(!is_damaged(OF));
     let meta = ends_with("meta.json");
     let text = std::fs::read_to_string(meta).unwrap();
-    std::fs::write(meta, text.replace("\\\"form\\\":2,", "\\\"form\\\":0,")).unwrap();
+    std::fs::write(meta, text.replace("\\\"form\\\":3,", "\\\"form\\\":0,")).unwrap();
     assert!(is_damaged(OF), "the format version differs");
     std::fs::write(meta, "{").unwrap();
     assert!(is_damaged(OF), "the metadata is malformed");

@@ -2,18 +2,23 @@
 //! Invariant: if a search text is a part of a message, all of its words are among the message's words, at whatever
 //! character it starts.
 
-use chat::text::{folded, is_inside_number, is_part_of_letter};
+use chat::text::{folded, is_inside_name, is_inside_number, is_part_of_letter, national_number};
 use jieba_rs::Jieba;
+use std::ops::Range;
 use std::sync::LazyLock;
 
 /// Longer words are cut to this many characters.
 const WORD_CHARS_MAX: usize = 64;
 /// Words with fewer letters are not stemmed.
 const STEM_LETTERS_MIN: usize = 4;
-/// The maximum number of parts of a number that are also indexed as one word. `+49 170 123-45` has four.
-const NUMBER_PARTS_MAX: usize = 6;
-/// The maximum number of characters between two parts of a number.
-const NUMBER_GAP_CHARS_MAX: usize = 2;
+/// The maximum number of parts of an identifier that are also indexed as one word. `+49 170 123-45` has four.
+const PARTS_MAX: usize = 8;
+/// The maximum number of characters between two parts of an identifier.
+const GAP_CHARS_MAX: usize = 2;
+/// The maximum length of a word that belongs to a number despite a space, like those in `RR 123 GB`.
+const CODE_LETTERS_MAX: usize = 3;
+/// The fewest digits that are found without the zeros or letters around them, as in `000731` or `ORD731`.
+const NUMBER_DIGITS_MIN: usize = 3;
 
 /// The dictionary for Chinese. It takes some tens of megabytes and is loaded with the first Chinese text.
 static DICTIONARY: LazyLock<Jieba> = LazyLock::new(Jieba::new);
@@ -28,6 +33,13 @@ pub struct Word {
     /// The byte range in the text.
     pub from: usize,
     pub to: usize,
+}
+
+/// Another way to write consecutive words.
+pub struct Spelling {
+    /// The indexes of those words.
+    pub parts: Range<usize>,
+    pub word: Word,
 }
 
 /// Consecutive characters of one kind.
@@ -83,8 +95,8 @@ fn runs(text: &str) -> Vec<Run> {
 }
 
 /// All words by which a text can be found, in the order of their positions. For scripts without spaces these are every
-/// character, and every dictionary word wherever it begins. For other scripts they are the words, and numbers also
-/// without their blanks and dashes.
+/// character, and every dictionary word wherever it begins. For other scripts they are the words, and the other
+/// spellings of identifiers.
 pub fn words_of_text(text: &str) -> Vec<Word> {
     let mut all = words(text, |run, from, at, out| {
         let single = run.char_indices().enumerate().map(|(nth, (byte, c))| Word {
@@ -105,13 +117,13 @@ pub fn words_of_text(text: &str) -> Vec<Word> {
         }
         run.chars().count()
     });
-    let numbers: Vec<&Word> = all.iter().filter(|word| has_digit(word)).collect();
-    let mut whole = Vec::new();
-    for (nth, first) in numbers.iter().enumerate() {
-        let parts = number_parts(text, &numbers[nth..]);
-        whole.extend((2..=parts).map(|parts| joined(first, &numbers[nth + 1..nth + parts])));
+    let mut others: Vec<Word> = spellings(text, &all).into_iter().map(|spelling| spelling.word).collect();
+    for word in all.iter().filter(|word| has_digit(word)) {
+        let numbers = word.text.split(|c: char| !c.is_ascii_digit());
+        let inner = numbers.filter(|number| (NUMBER_DIGITS_MIN..word.text.len()).contains(&number.len()));
+        others.extend(inner.map(|number| Word { text: number.to_owned(), ..*word }));
     }
-    all.extend(whole);
+    all.extend(others);
     // The index accepts the positions of a word only in ascending order.
     all.sort_by_key(|word| word.at);
     all
@@ -121,36 +133,48 @@ fn has_digit(word: &Word) -> bool {
     word.text.bytes().any(|byte| byte.is_ascii_digit())
 }
 
-/// Counts the leading words that form one number: `0170 123-45` has three. The result is at least 1.
-fn number_parts(text: &str, words: &[&Word]) -> usize {
-    let is_one = |pair: &&[&Word]| {
-        let between = text.get(pair[0].to..pair[1].from).unwrap_or_default();
-        has_digit(pair[0])
-            && has_digit(pair[1])
-            && (1..=NUMBER_GAP_CHARS_MAX).contains(&between.chars().count())
-            && between.chars().all(is_inside_number)
-    };
-    1 + words.windows(2).take(NUMBER_PARTS_MAX - 1).take_while(is_one).count()
-}
-
-/// The parts of a number as one word.
-fn joined(first: &Word, others: &[&Word]) -> Word {
-    let text = std::iter::once(&first).chain(others).map(|word| word.text.as_str()).collect();
-    Word { text, at: first.at, from: first.from, to: others.last().map_or(first.to, |last| last.to) }
-}
-
-/// Splits a search text into words. Words that may form one number are grouped, together with that number.
-pub fn numbers_of_query(text: &str) -> Vec<(Vec<Word>, Option<Word>)> {
-    let words = words_of_query(text);
-    let refs: Vec<&Word> = words.iter().collect();
-    let (mut out, mut at) = (Vec::new(), 0);
-    while at < refs.len() {
-        let parts = number_parts(text, &refs[at..]);
-        let whole = (parts > 1).then(|| joined(refs[at], &refs[at + 1..at + parts]));
-        out.push((words[at..at + parts].to_vec(), whole));
-        at += parts;
+/// The other spellings of the identifiers among a text's words: without separators, leading zeros or a country code.
+pub fn spellings(text: &str, words: &[Word]) -> Vec<Spelling> {
+    let mut all = Vec::new();
+    for (nth, first) in words.iter().enumerate() {
+        let linked = words[nth..].windows(2).take(PARTS_MAX - 1).take_while(|pair| is_linked(text, &pair[0], &pair[1]));
+        let count = 1 + linked.count();
+        if count == 1 && !has_digit(first) {
+            continue;
+        }
+        let has_plus = text[..first.from].ends_with(['+', '＋']);
+        let mut written = String::new();
+        for (end, last) in (nth + 1..).zip(&words[nth..nth + count]) {
+            written.push_str(&text[last.from..last.to]);
+            let whole = normalize_letters(&written);
+            let is_number = |number: &&str| {
+                (NUMBER_DIGITS_MIN..whole.len()).contains(&number.len()) && number.bytes().all(|c| c.is_ascii_digit())
+            };
+            let joined = Some(whole.as_str()).filter(|_| end > nth + 1);
+            let without_zeros = Some(whole.trim_start_matches('0')).filter(is_number);
+            for other in [joined, without_zeros, national_number(&whole, has_plus)].into_iter().flatten() {
+                all.push(Spelling { parts: nth..end, word: Word { text: other.to_owned(), to: last.to, ..*first } });
+            }
+        }
     }
-    out
+    all
+}
+
+/// Whether two consecutive words may be parts of one identifier or name.
+fn is_linked(text: &str, left: &Word, right: &Word) -> bool {
+    let gap = text.get(left.to..right.from).unwrap_or_default();
+    let has_only = |is_allowed: fn(char) -> bool| {
+        (1..=GAP_CHARS_MAX).contains(&gap.chars().count()) && gap.chars().map(to_half_width).all(is_allowed)
+    };
+    let is_spaced = |word: &Word| text[word.from..].starts_with(|c| kind_of(to_half_width(c)) == Kind::Letters);
+    let is_code = |word: &Word| has_digit(word) || text[word.from..word.to].chars().count() <= CODE_LETTERS_MAX;
+    let has_separator = if has_digit(left) || has_digit(right) {
+        has_only(|c| is_inside_number(c) || matches!(c, '_' | '#'))
+            && (!gap.contains(char::is_whitespace) || is_code(left) && is_code(right))
+    } else {
+        has_only(is_inside_name)
+    };
+    has_separator && is_spaced(left) && is_spaced(right)
 }
 
 /// The words of a search text. In scripts without spaces, the longest known words are used, and each character belongs
@@ -333,16 +357,11 @@ mod tests {
     fn a_number_is_found_however_it_is_grouped() {
         let found = |text: &str| texts(words_of_text(text));
         assert_eq!(
-            found("call 0170-123 45 now"),
-            ["call", "0170", "0170123", "017012345", "123", "12345", "45", "now"]
+            found("call 170-123 45 today"),
+            ["call", "170", "170123", "17012345", "123", "12345", "45", "today"]
         );
         assert_eq!(found("5 boxes, 6 bags"), ["5", "box", "6", "bag"]);
         assert_eq!(found("订单12号34"), ["订", "订单", "单", "12", "号", "34"]);
-        let groups: Vec<(usize, Option<String>)> = numbers_of_query("order 0170 12345 of 3")
-            .into_iter()
-            .map(|(words, whole)| (words.len(), whole.map(|word| word.text)))
-            .collect();
-        assert_eq!(groups, [(1, None), (2, Some("017012345".to_owned())), (1, None), (1, None)]);
     }
 
     #[test]

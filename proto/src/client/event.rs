@@ -72,7 +72,7 @@ pub enum EventKind<'a> {
     Closed {
         /// Who closed it.
         by: Party,
-        /// The reason; only agents get it.
+        /// The reason. Visitors get only that of a merge.
         reason: Option<Cow<'a, str>>,
     },
     /// The open conversation went back to the queue.

@@ -330,9 +330,10 @@ impl Command {
             Command::Outbox { .. } | Command::SetOfflineSites { .. } | Command::SetSubscription { .. } => {
                 Feature::Outbox.since()
             }
-            Command::Customer { change, .. } if matches!(**change, CustomerChange::EraseGuest { .. }) => {
-                Feature::GuestEmails.since()
+            Command::Customer { change, .. } if matches!(**change, CustomerChange::EraseParticipant { .. }) => {
+                Feature::ParticipantEmails.since()
             }
+            Command::Handoff { reason: HandoffReason::NeedsAgent, .. } => Feature::OpenThreads.since(),
             Command::Customer { change, .. } if change.needs_claims() => Feature::Claims.since(),
             Command::OpenSession { .. }
             | Command::Send { .. }

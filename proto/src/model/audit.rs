@@ -77,7 +77,7 @@ pub struct AuditAction {
     pub method: String,
     /// The route's pattern, as in the table of routes.
     pub route: String,
-    /// Path and query of the request.
+    /// Path and query of the request. In a `Done` entry, a space and the changed fields can follow.
     pub target: String,
     /// SHA-256 of the request's body.
     pub body: Option<AuditHash>,

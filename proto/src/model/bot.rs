@@ -132,6 +132,8 @@ named! {
         /// The bot was turned off or deleted, or a backup was restored.
         Disabled = "disabled",
         TakenOver = "taken_over",
+        /// Something happened that a bot cannot handle, such as a merge or another person's email. Version 7.
+        NeedsAgent = "needs_agent",
     }
 }
 

@@ -82,6 +82,11 @@ pub struct ClaimsReport {
 impl Claim {
     /// Whether this is a claim to that email address, in any letter case.
     pub fn is_address(&self, address: &str) -> bool {
-        self.kind == IdentifierKind::Email && self.text.trim_ascii().eq_ignore_ascii_case(address.trim_ascii())
+        self.kind == IdentifierKind::Email && is_same_address(&self.text, address)
     }
+}
+
+/// Compares two email addresses, ignoring case and surrounding spaces.
+pub fn is_same_address(one: &str, other: &str) -> bool {
+    one.trim_ascii().eq_ignore_ascii_case(other.trim_ascii())
 }

@@ -35,18 +35,21 @@ pub enum CustomerChange {
     ListLast,
     /// Erases from another customer's thread the emails that the addresses with these hashes wrote until `until_ms`, in
     /// milliseconds since 1970, and removes them from its participants. Version 7.
-    EraseGuest { addresses: Vec<u128>, until_ms: u64 },
+    EraseParticipant { addresses: Vec<u128>, until_ms: u64 },
     /// A visitor's form answers. They are facts that page data never replaces, and an empty one is removed. Another
     /// `email` replaces a typed or confirmed address, but not an agent's or the site's. Version 7.
     Form(Vec<(String, String)>),
     /// Undoes the session's sign-in, or its merge from before version 7. Version 7.
     Unmerge,
+    /// An email from this address has continued the chat. If the visitor has confirmed the address, it now links like a
+    /// sender's. Version 7.
+    AnsweredFrom(String),
 }
 
 impl CustomerChange {
     /// Whether it needs `Feature::Claims`.
     pub fn needs_claims(&self) -> bool {
-        matches!(self, CustomerChange::Form(_) | CustomerChange::Unmerge)
+        matches!(self, CustomerChange::Form(_) | CustomerChange::Unmerge | CustomerChange::AnsweredFrom(_))
     }
 }
 

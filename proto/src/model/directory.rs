@@ -13,6 +13,7 @@ use bincode::{Decode, Encode};
 pub enum DirectoryChange {
     Pin(Pin),
     /// Joins the customers of two sessions. The root with the better [`Source`] stays a root, or else that of `parent`.
+    /// From version 7, `parent` yields only to a user, unless it is anonymous and has no trusted address.
     Link {
         session: SessionId,
         parent: SessionId,
@@ -77,6 +78,13 @@ pub struct SenderQuota {
     pub bytes: u64,
     pub emails_per_hour_max: u32,
     pub bytes_per_day_max: u64,
+}
+
+impl Identifiers {
+    /// The hash of the session's main email address, which a report lists before its other ones.
+    pub fn main_address(&self) -> Option<u128> {
+        self.list.iter().find(|one| one.kind == IdentifierKind::Email).map(|one| one.hash)
+    }
 }
 
 /// How a session was created. The variants are in order of precedence for becoming a customer's root session.

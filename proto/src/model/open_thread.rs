@@ -3,6 +3,7 @@
 //! Invariant: enums grow only at their end, structs never change.
 
 use crate::ids::SessionId;
+use crate::model::thread::{EmailHeaders, Verification};
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
@@ -12,10 +13,8 @@ pub struct OpenThread {
     pub newcomers: Vec<(String, u64)>,
     /// The other addresses of the customer that are on this thread, as of its newest email or reply.
     pub linked: Vec<String>,
-    /// The teammates whose newest email answers someone in this thread.
+    /// The teammates who have written in this thread, unless they are its customer or their newest email failed DMARC.
     pub teammates: Vec<String>,
-    /// The seq of the last message of the newest such answer, or 0.
-    pub teammate_seq: u64,
     /// The sender of the email that a teammate has forwarded, until an agent chooses the customer.
     pub offered_customer: Option<String>,
     /// The newest emails that were moved to tickets of their own.
@@ -36,13 +35,18 @@ pub struct MovedEmail {
 pub enum PeopleChange {
     /// Replaces [`OpenThread::linked`].
     Linked(Vec<String>),
-    /// Whether the next email from this address is a teammate's answer.
-    Teammate { address: String, is_answer: bool },
+    /// Whether the next email from this address is from our side.
+    Teammate { address: String, is_teammate: bool },
     /// Sets [`OpenThread::offered_customer`] in a thread without messages.
     OfferCustomer(String),
 }
 
 impl OpenThread {
+    /// Whether this received email is from our side. A reply answers it only if an agent chooses it.
+    pub fn is_from_teammate(&self, email: &EmailHeaders) -> bool {
+        email.verification != Verification::Failed && self.teammates.contains(&email.author)
+    }
+
     /// Whether the email at `seq` is the first that this address was on.
     pub fn is_new_at(&self, address: &str, seq: u64) -> bool {
         self.newcomers.iter().any(|(known, first_seq)| known == address && *first_seq == seq)

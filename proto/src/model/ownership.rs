@@ -1,4 +1,4 @@
-//! The settings and messages with which agents keep their tickets. All of this is format version 6.
+//! The settings and messages with which agents keep their tickets. They begin with format version 6.
 //! Invariant: enums grow only at their end, structs never change.
 
 use crate::ids::AgentId;
@@ -58,4 +58,6 @@ pub enum OwnerRequest {
     RequeueUnanswered {
         part: u64,
     },
+    /// Applies to a live chat in which the agent has not written since they got it. Added in version 7.
+    RequeueUnansweredChat,
 }

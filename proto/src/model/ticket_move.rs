@@ -40,6 +40,9 @@ pub enum TicketMessage {
     Retried,
     /// From a session that a supervisor merged: it has an unread reply, and no confirmed address.
     NoAddress,
+    /// To a merged session: the conversation that it opened at this time is spam, or has joined another one. Added in
+    /// version 7.
+    Uncount { opened_ms: u64 },
 }
 
 /// A user's earlier and new email address, in lower case.

@@ -127,6 +127,7 @@ impl Metrics {
     pub fn subtract(&mut self, other: &Metrics) {
         for (count, less) in [
             (&mut self.opened, other.opened),
+            (&mut self.reopened, other.reopened),
             (&mut self.closed, other.closed),
             (&mut self.abandoned, other.abandoned),
             (&mut self.unanswered, other.unanswered),
@@ -234,6 +235,8 @@ pub struct ConversationSummary {
     pub score: Option<u8>,
     pub comment: Option<String>,
     pub is_spam: bool,
+    /// Whether it ended by a merge into another conversation.
+    pub is_merged: bool,
 }
 
 /// Asks a shard for sums of figures.

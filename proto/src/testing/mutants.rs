@@ -72,7 +72,7 @@ pub enum Mutant {
     /// A sign-in copies the anonymous chat's details to the user.
     MergeCopies,
     /// A user without an address gets emails at that of a linked chat.
-    UserBorrowsAddress,
+    UserUsesLinkedAddress,
     /// A changed claim or link does not reach the customer's other sessions.
     RecheckLost,
     /// A confirmation also counts in another session.
@@ -80,7 +80,7 @@ pub enum Mutant {
     /// An email that has failed stays in the queue, and does not return to an agent.
     FailureStaysQueued,
     /// An erasure keeps the customer's emails in other customers' tickets.
-    ErasureSkipsGuests,
+    ErasureSkipsParticipants,
 }
 
 impl Mutant {
@@ -117,11 +117,11 @@ impl Mutant {
         ("merge-drops-wait", Mutant::MergeDropsWait),
         ("typed-links", Mutant::TypedLinks),
         ("merge-copies", Mutant::MergeCopies),
-        ("user-borrows-address", Mutant::UserBorrowsAddress),
+        ("user-uses-linked-address", Mutant::UserUsesLinkedAddress),
         ("recheck-lost", Mutant::RecheckLost),
         ("confirmation-travels", Mutant::ConfirmationTravels),
         ("failure-stays-queued", Mutant::FailureStaysQueued),
-        ("erasure-skips-guests", Mutant::ErasureSkipsGuests),
+        ("erasure-skips-participants", Mutant::ErasureSkipsParticipants),
     ];
 
     /// Whether this bug is switched on.

@@ -122,7 +122,7 @@ pub fn command() -> impl Strategy<Value = Command> {
         proptest::sample::select(super::claims::command_samples().to_vec()).prop_map(|(_, command)| command),
         proptest::sample::select(super::outbox::command_samples()).prop_map(|(_, command)| command),
         proptest::sample::select(super::threads::open_thread_samples()).prop_map(|(_, command)| command),
-        Just(super::guests::command().1),
+        Just(super::participants::command().1),
     ]
 }
 
@@ -156,7 +156,7 @@ pub fn mail() -> impl Strategy<Value = Mail> {
         Just(super::visitors::check_merge()),
         proptest::sample::select(super::claims::mail_samples().to_vec()).prop_map(|(_, mail)| mail),
         Just(super::outbox::mail_sample().1),
-        Just(super::guests::mail().1),
+        Just(super::participants::mail().1),
         session().prop_map(|after| Mail::ScanMerges { after }),
         (site(), session()).prop_map(|(site, session)| Mail::ReviewMerge { site, session }),
         (site(), session(), any::<bool>()).prop_map(|(site, session, is_urgent)| Mail::Erased {

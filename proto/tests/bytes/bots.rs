@@ -137,6 +137,13 @@ pub fn reply_samples() -> Vec<(&'static str, ShardReply)> {
     replies
 }
 
+/// The handoff reason that came with version 7.
+pub fn needs_agent_sample() -> (&'static str, ShardReply) {
+    let record = Box::new(BotRecord { handoff: Some(HandoffReason::NeedsAgent), ..BotRecord::default() });
+    let body = EventBody::BotRecord { bot: BOT, name: "".into(), record };
+    ("needs_agent", ShardReply::History { events: vec![Event { seq: 1, ts_ms: 2, body }], head: 3 })
+}
+
 pub fn bot() -> impl Strategy<Value = BotId> {
     any::<u64>().prop_map(BotId)
 }

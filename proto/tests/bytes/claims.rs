@@ -10,11 +10,12 @@ use proto::model::directory::{Identifier, IdentifierKind, Identifiers, Source};
 
 const OTHER: SessionId = SessionId(9);
 
-pub fn command_samples() -> [(&'static str, Command); 2] {
+pub fn command_samples() -> [(&'static str, Command); 3] {
     let command = |change| Command::Customer { session: SESSION, site: SITE, change: Box::new(change) };
     [
         ("form answers", command(CustomerChange::Form(vec![("name".into(), "Mia".into())]))),
         ("unmerge", command(CustomerChange::Unmerge)),
+        ("answered from", command(CustomerChange::AnsweredFrom("m@a.org".into()))),
     ]
 }
 

@@ -43,7 +43,7 @@ fn every_variant_has_its_golden_bytes() {
     // Nine commands have one sample for each variant of a nested enum. Subtract the extra samples.
     let archive_changes = [archive::commands(), vec![archive::confirm_used_sample()]].concat().len();
     let email_changes = [emails::command_samples(), vec![emails::bounced_sample()]].concat().len();
-    // One more is `guests::command`.
+    // One more is `participants::command`.
     let customer_changes = super::customers::changes().len() + super::claims::command_samples().len() + 1;
     let more = webhooks::commands().len()
         + audit::command_samples().len()
@@ -67,8 +67,9 @@ fn every_variant_has_its_golden_bytes() {
     assert_eq!(email_changes, variants_of::<EmailChange>());
     assert_eq!(accounts::agent_commands().len(), variants_of::<AgentChange>());
     assert_eq!(customer_changes, variants_of::<proto::model::customer::CustomerChange>());
-    // `Mail::Ticket` has further samples for the variants of its message.
-    assert_eq!(samples::mails().len() - super::ownership::merged_email_mails().len(), variants_of::<Mail>());
+    // `Mail::Ticket` and `Mail::ToOwned` have further samples for the variants of their contents.
+    let nested = super::ownership::merged_email_mails().len() + super::ownership::nested_mails_v7().len();
+    assert_eq!(samples::mails().len() - nested, variants_of::<Mail>());
     assert_eq!(samples::acts().len(), variants_of::<Act>());
     // The samples have one body per act, but all acts share one variant of `EventBody`.
     assert_eq!(samples::bodies().len() + 1 - samples::acts().len(), variants_of::<EventBody>());
@@ -77,7 +78,7 @@ fn every_variant_has_its_golden_bytes() {
     assert_eq!(kinds.len(), variants_of::<MetaCommand>());
     let accounts = commands.iter().filter(|(_, command)| matches!(command, MetaCommand::ChangeAccount { .. }));
     assert_eq!(accounts.count(), variants_of::<AccountChange>());
-    assert_eq!((variants_of::<Step>(), variants_of::<HandoffReason>()), (9, 8), "see `bots::reply_samples`");
+    assert_eq!((variants_of::<Step>(), variants_of::<HandoffReason>()), (9, 9), "see `bots::reply_samples`");
     assert_eq!(samples::pages().len(), variants_of::<Page>());
     assert_eq!(samples::refusals().len(), variants_of::<Refused>());
     assert_eq!(samples::pushes().len(), variants_of::<Push>());

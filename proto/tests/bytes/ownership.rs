@@ -70,6 +70,16 @@ pub fn mail_samples() -> Vec<(&'static str, Mail)> {
     ]
 }
 
+/// The variants of nested enums that came with version 7.
+pub fn nested_mails_v7() -> [(&'static str, Mail); 2] {
+    let request = OwnerRequest::RequeueUnansweredChat;
+    let message = Box::new(TicketMessage::Uncount { opened_ms: 9 });
+    [
+        ("merged uncount", Mail::Ticket { session: SESSION, site: SITE, from: OTHER, message }),
+        ("to owned unanswered chat", Mail::ToOwned { session: SESSION, conversation: 2, agent: AGENT, request }),
+    ]
+}
+
 pub fn readdress_mail() -> (&'static str, Mail) {
     let change = Box::new(AddressChange { before: "a@a.org".into(), after: "b@a.org".into() });
     ("readdress", Mail::Readdress { site: SITE, session: SESSION, change, next: OTHER })

@@ -112,7 +112,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(super::updates::command_samples());
     commands.extend(super::threads::open_thread_samples());
     commands.extend(super::outbox::command_samples());
-    commands.push(super::guests::command());
+    commands.push(super::participants::command());
     commands.extend(super::claims::command_samples());
     commands
 }
@@ -267,8 +267,9 @@ pub fn mails() -> Vec<(&'static str, Mail)> {
     .chain([super::tickets::rematch(), super::ownership::readdress_mail()])
     .chain(super::ownership::merged_email_mails())
     .chain([super::outbox::mail_sample()])
-    .chain([super::guests::mail()])
+    .chain([super::participants::mail()])
     .chain(super::claims::mail_samples())
+    .chain(super::ownership::nested_mails_v7())
     .collect()
 }
 
@@ -402,7 +403,7 @@ fn shard_calls() -> Vec<(&'static str, ShardCall)> {
     calls.extend(bots::call_samples());
     calls.extend(resources::personal_calls());
     calls.extend(super::directory::calls());
-    calls.push(super::guests::call());
+    calls.push(super::participants::call());
     calls
 }
 
@@ -484,7 +485,8 @@ fn shard_replies() -> Vec<(&'static str, ShardReply)> {
     replies.push(emails::reply());
     replies.extend(bots::reply_samples());
     replies.extend(super::extensions::reply_samples());
-    [replies, newest, super::directory::replies(), vec![super::guests::reply()]].concat()
+    [replies, newest, super::directory::replies(), vec![super::participants::reply(), bots::needs_agent_sample()]]
+        .concat()
 }
 
 fn call_kinds() -> Vec<Kind> {

@@ -62,7 +62,7 @@ pub fn open_thread_samples() -> Vec<(&'static str, Command)> {
     let people = |people| change(ThreadChange::People(people));
     vec![
         ("linked addresses", people(PeopleChange::Linked(vec!["m@b.org".into()]))),
-        ("teammate", people(PeopleChange::Teammate { address: "b@a.org".into(), is_answer: true })),
+        ("teammate", people(PeopleChange::Teammate { address: "b@a.org".into(), is_teammate: true })),
         ("offer customer", people(PeopleChange::OfferCustomer("n@a.org".into()))),
         ("move email out", change(ThreadChange::MoveOut { of: 5, to: SESSION })),
     ]

@@ -43,11 +43,12 @@ impl Requester {
         let mut attempts = BTreeMap::new();
         for number in 1..=REQUESTS {
             let target = self.target(number);
+            let body: Value = serde_json::from_str(&self.body.to_string().replace('#', &number.to_string()))?;
             let mut tries = 0;
             let done = wait::until("the request succeeds", TIMEOUT, async || {
                 let addr = &self.addrs[(number + tries) % self.addrs.len()];
                 tries += 1;
-                let response = call(addr, &self.token, self.method, &target, Some(&self.body)).await.ok()?;
+                let response = call(addr, &self.token, self.method, &target, Some(&body)).await.ok()?;
                 (response.status < 300).then_some(())
             });
             done.await.with_context(|| target.clone())?;
@@ -108,9 +109,9 @@ impl Fixture {
             body,
         };
         vec![
-            requester(&admins, &self.founder, "/admin/v1/sites/shop/teams/t#", json!({ "name": "by an operator" })),
+            requester(&admins, &self.founder, "/admin/v1/sites/shop/teams/t#", json!({ "name": "by an operator #" })),
             requester(&clients, &self.olga, "/v1/canned/c#", json!({ "text": "by olga" })),
-            requester(&clients, &self.robot, "/v1/teams/t#", json!({ "name": "by a robot" })),
+            requester(&clients, &self.robot, "/v1/teams/t#", json!({ "name": "by a robot #" })),
         ]
     }
 
@@ -171,7 +172,10 @@ fn check_requests(
     let mut unfinished = 0;
     for begun in chain.iter().filter(|entry| entry.phase == "begun") {
         match ends.get(&begun.seq) {
-            Some(end) => ensure!((&end.act, &end.target, &end.who) == (&begun.act, &begun.target, &begun.who)),
+            Some(end) => {
+                ensure!((&end.act, &end.who) == (&begun.act, &begun.who));
+                ensure!(end.target.split(' ').next() == Some(begun.target.as_str()), "{end:?}");
+            }
             None => {
                 ensure!(
                     killed.contains(&begun.node),

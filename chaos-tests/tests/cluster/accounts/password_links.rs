@@ -73,6 +73,32 @@ async fn admin_cannot_create_a_link_for_another_admin_or_for_themselves() -> any
 }
 
 #[tokio::test]
+async fn invited_owner_takes_over_and_the_log_has_the_values() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (olga, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let key = create_key(&cluster.node(1).client, &owner, "crm", &["conversations:read"]).await?;
+    call_ok(&cluster, &owner, "PUT", "/v1/settings", Some(json!({ "retention_days": 90 }))).await?;
+    call_ok(&cluster, &owner, "POST", "/v1/agents", Some(json!({ "name": "otto", "role": "owner" }))).await?;
+    let link = call_ok(&cluster, &owner, "POST", "/v1/agents/otto/link", None).await?["link"].clone();
+    let step_down =
+        async || call_any(&cluster, &owner, "PUT", "/v1/agents/olga/role", Some(json!({ "role": "admin" }))).await;
+    ensure!(step_down().await?.status == 422, "an invited owner cannot replace the last one");
+    ensure!(use_link(&cluster, &link).await? == 200);
+    ensure!(step_down().await?.status == 200);
+
+    let log = call_ok(&cluster, &owner, "GET", "/v1/audit", None).await?;
+    let entries = log["entries"].as_array().context("no entries")?;
+    for part in [r#""retention_days":[0,90]"#, r#""role":["owner","admin"]"#, r#""api_key":[null,"crm"]"#] {
+        ensure!(entries.iter().filter_map(|entry| entry["target"].as_str()).any(|text| text.contains(part)), "{log}");
+    }
+    ensure!(call_ok(&cluster, &owner, "GET", "/v1/keys", None).await?["keys"][0]["created_by"] == olga.to_string());
+    let (_, admin) = add_account(&cluster, SITE, "adam", "admin").await?;
+    call_ok(&cluster, &admin, "DELETE", "/v1/agents/olga", None).await?;
+    ensure!(call_any(&cluster, &key, "GET", "/v1/me", None).await?.status == 401);
+    Ok(())
+}
+
+#[tokio::test]
 async fn operator_link_is_invalidated_with_its_token() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (ann, _) = add_account(&cluster, SITE, "ann", "agent").await?;

@@ -60,6 +60,9 @@ async fn put_keeps_omitted_fields() -> anyhow::Result<()> {
     site.as_owner("PUT", "/v1/seats/ann", json!({ "capacity": 5, "teams": ["SALES"], "skills": ["en"] })).await?;
     let seat = site.as_owner("PUT", "/v1/seats/ann", json!({ "capacity": 8 })).await?;
     ensure!(seat == json!({ "capacity": 8, "channels": [], "teams": ["t1"], "skills": ["en"] }), "{seat}");
+    let namesake = json!({ "name": " sales" });
+    let second = call(&site.cluster.node(1).client, &site.owner, "PUT", "/v1/teams/t8", Some(&namesake)).await?;
+    ensure!(second.status == 422, "{}", second.text());
     let team = site.as_owner("PUT", "/v1/teams/Sales", json!({ "accept_s": 20 })).await?;
     ensure!(team["name"] == "Sales" && team["accept_s"] == 20 && team["helps"] == true, "{team}");
     let nameless = json!({ "accept_s": 1 });

@@ -62,7 +62,18 @@ async fn public_routes_reveal_no_text_of_a_private_entry() -> anyhow::Result<()>
     ensure!(found == json!({ "articles": [{ "title": "Returns", "answer": RETURNS_ANSWER }] }), "{found}");
     ensure!(read(&shop, &format!("/v1/sites/shop/articles?q={}", "x".repeat(257))).await?.status == 400);
 
-    shop.post("/v1/knowledge", json!({ "names": ["Returns"], "public": false })).await?;
+    let menu =
+        json!({ "questions": ["Menu"], "answer": "Choose", "buttons": [{ "text": "Send back", "entry": "Returns" }] });
+    shop.put("/v1/knowledge/Menu", menu).await?;
+    shop.put("/v1/knowledge/Returns?rename_to=Refunds", json!({})).await?;
+    let moved = read(&shop, "/help/shop/articles/Returns").await?;
+    ensure!(moved.status == 301 && moved.head.contains("help/shop/articles/Refunds"), "{}", moved.head);
+    ensure!(shop.get("/v1/knowledge/Menu").await?["buttons"][0]["entry"] == "Refunds");
+    ensure!(
+        shop.request(&shop.owner.token, "PUT", "/v1/knowledge/Refunds?rename_to=hours", json!({})).await?.status == 422
+    );
+
+    shop.post("/v1/knowledge", json!({ "names": ["Refunds"], "public": false })).await?;
     shop.post("/v1/knowledge", json!({ "names": ["Hours"], "delete": true })).await?;
     ensure!(read(&shop, "/help/shop/articles/Returns").await?.status == 404);
     ensure!(json_of(&read(&shop, "/v1/sites/shop/articles").await?)? == json!({ "articles": [] }));

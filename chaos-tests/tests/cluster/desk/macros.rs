@@ -108,8 +108,8 @@ impl Teams {
         let shared_reply = json!({ "text": "Bye from all of us" });
         self.desk.call_ok(owner, "PUT", "/v1/canned/bye", Some(shared_reply)).await?;
         for (path, text) in [
-            (team_path.clone(), "Zoë, ann of sales says bye"),
-            (canned_path.clone(), "Zoë, ann of sales says bye"),
+            (team_path.clone(), "Zoë, demo of sales says bye"),
+            (canned_path.clone(), "Zoë, demo of sales says bye"),
             (format!("{canned_path}?team=t2"), "Bye from all of us"),
         ] {
             let response = json_of(&get_as_ann(&path).await?)?;
@@ -124,7 +124,7 @@ impl Teams {
         let text = json_of(&get_as_ann(&team_path).await?)?["text"].clone();
         self.desk.call_ok(ann_token, "POST", &self.path("/events"), Some(json!({ "text": text }))).await?;
         let has_reply = |received: &harness::person::Received| {
-            let is_match = |event: &proto::client::Event<'_>| matches!(&event.kind, EventKind::Message { text, .. } if text == "Zoë, ann of sales says bye");
+            let is_match = |event: &proto::client::Event<'_>| matches!(&event.kind, EventKind::Message { text, .. } if text == "Zoë, demo of sales says bye");
             received.events.iter().any(is_match).then_some(())
         };
         self.visitor.wait("the visitor receives the reply", has_reply).await?;

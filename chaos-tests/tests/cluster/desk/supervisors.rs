@@ -84,6 +84,27 @@ async fn only_a_supervisor_can_watch_whisper_and_take_over() -> anyhow::Result<(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn any_agent_takes_over_a_chat_from_a_teammate_who_is_away() -> anyhow::Result<()> {
+    let cluster = Cluster::start(3).await?;
+    let agents = connect_agents(&cluster, ["ann", "bob"]).await?;
+    let ann = &agents[0].1;
+    let (bob_id, bob) = &agents[1];
+    set_seat(&cluster, *bob_id, 0, &[]).await?;
+    let (new, visitor) = Person::visitor(&cluster, 0).await?;
+    let session = new.session;
+    visitor.client.send(session, "hello").await?;
+    ann.wait("ann is assigned", |received| received.assignee(session)).await?;
+    ann.client.send(session, "one moment").await?;
+    let take_over = async || bob.client.transfer(session, TransferTo::Agent(*bob_id)).await;
+    ensure!(refused(take_over().await)? == ErrorCode::Forbidden, "ann is online");
+
+    ann.client.seat(proto::model::desk::SeatState::Away).await?;
+    wait::until("bob takes over", wait_timeout(), async || take_over().await.ok()).await?;
+    visitor.wait("bob is assigned", |received| received.assignee(session).filter(|agent| agent == bob_id)).await?;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn closed_site_queues_visitors_and_shows_its_opening_time() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let agents = connect_agents(&cluster, ["ann"]).await?;

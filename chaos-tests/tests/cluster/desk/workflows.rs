@@ -137,7 +137,7 @@ impl Site {
         ensure!(self.put(&self.ann_token, canned, json!({ "text": text })).await? == 200, "the reply stays personal");
         let fill = self.path("/canned/hello");
         let filled = json_of(&self.call(0, &self.ann_token, "GET", &fill, None, None).await?)?;
-        ensure!(filled["text"] == "Hello Ada, ann of demo here", "{filled}");
+        ensure!(filled["text"] == "Hello Ada, demo of demo here", "{filled}");
         ensure!(self.get(&fill).await?["text"] == "for all", "a personal reply must be private");
         let actions =
             [json!({ "say": "Wait, {{visitor.name}}" }), json!({ "label": "vip" }), json!({ "note": "again" })];

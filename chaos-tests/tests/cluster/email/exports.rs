@@ -33,13 +33,13 @@ async fn fill_ticket(mail: &MailSite, receipt: &str) -> anyhow::Result<String> {
     let post = async |action: &str, body: Value| {
         call_ok(&mail.cluster, &key, "POST", &format!("/v1/conversations/{session}/{action}"), Some(body)).await
     };
-    post("emails", json!({ "text": "Is she good for it?", "to": ["books@firm.example"], "cc": [] })).await?;
+    post("emails", json!({ "text": "Is she good for it?", "to": ["books@firm.example"] })).await?;
     let headers = format!(
         "From: books@firm.example\r\nTo: {MAILBOX}\r\nMessage-ID: <2@example.org>\r\nIn-Reply-To: <1@example.org>"
     );
     let verdict = email_with_file(&headers, "Dee is nearly insolvent", "ledger.txt", "Ledger");
     ensure!(json_of(&deliver(mail, &bearer, &verdict).await?)?["session"] == session.as_str());
-    let reply = json!({ "text": OWN[1], "to": ["dee@home.example"], "cc": [], "bcc": ["boss@shop.example"] });
+    let reply = json!({ "text": OWN[1], "to": ["dee@home.example"], "bcc": ["boss@shop.example"] });
     post("emails", reply).await?;
 
     let upload = format!("/v1/conversations/{session}/attachments?name=memo.txt");

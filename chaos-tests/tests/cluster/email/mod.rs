@@ -5,11 +5,11 @@
 mod account_access;
 mod chat_bounces;
 mod exports;
-mod guests;
 pub mod imap;
 pub mod inbound_mail;
 /// Emails that start a conversation.
 mod mailbox;
+mod participants;
 /// Invitations and password resets.
 mod password_resets;
 mod presentation;
@@ -18,6 +18,7 @@ mod released_customers;
 mod replies;
 /// Limits on inbound email, and how email over a limit is handled.
 mod reply_limits;
+mod reported_day;
 mod sign_ins;
 mod site_isolation;
 mod submitted_tickets;
@@ -400,6 +401,7 @@ async fn transcript_is_shown_and_emailed_and_a_dead_email_is_retried() -> anyhow
     );
     mail.server.decide(|_, _| Verdict::Accept);
     mail.call_ok("POST", &format!("/v1/mail/queue/{session}/{}/retry", dead["number"]), None).await?;
+    ensure!(mail.call(&mail.owner, "DELETE", &format!("/v1/mail/queue/{session}/999"), None).await?.status == 404);
     let emails = mail.wait_for_emails("zoe@example.org", 1).await?;
     ensure!(emails[0].text.contains("<b>good day</b>") && !emails[0].text.contains("between us"), "{emails:?}");
     // The owner can send it to somebody else.

@@ -95,6 +95,17 @@ async fn submitted_ticket_is_refused_if_no_reply_could_reach_its_customer() -> a
     set_mailbox("support", json!({ "smtp_server": server.address.to_string() })).await?;
     refuses(json!({ "user": "17", "name": "Mia" }), "send their email address").await?;
     refuses(json!({ "email": MAILBOX }), "one of your mailboxes").await?;
+    let full = json!({ "value": "100" });
+    admin_call(&cluster, "PUT", "/admin/v1/settings/disk_free_percent_min", &full).await?;
+    let status_with_file = async |email: &str| {
+        let mut body = ticket(json!({ "email": email }));
+        body["files"] = json!([{ "name": "a.txt", "content": Base64::encode_string(b"a") }]);
+        call_any(&cluster, &owner, "POST", "/v1/tickets", Some(body)).await.ok().map(|answer| answer.status)
+    };
+    // This address creates no ticket while the disk still counts as free.
+    let is_full = async || status_with_file(MAILBOX).await.filter(|status| *status == 507);
+    wait::until("the disk counts as full", DEFAULT_TIMEOUT, is_full).await?;
+    ensure!(status_with_file(MIA).await == Some(507));
     set_mailbox("sales", json!({ "address": "sales@shop.example" })).await?;
     refuses(json!({ "email": MIA }), "must be one of sales, support").await?;
     ensure!(call_ok(&cluster, &owner, "GET", "/v1/customers", None).await?["customers"] == json!([]));

@@ -37,6 +37,37 @@ async fn supervisor_changes_the_customer_of_a_thread_and_merges_another_into_it(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn tickets_undo_a_merge_of_their_customers_and_an_erased_one_is_not_merged() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX })).await?;
+    let receive = async |from: &str| {
+        let raw = format!("From: {from}\r\nTo: {MAILBOX}\r\nSubject: Door\r\n\r\nHello\r\n");
+        let stored = json_of(&deliver(&mail, &bearer, &raw).await?)?;
+        anyhow::Ok(stored["session"].as_str().context("no session")?.to_owned())
+    };
+    let get = async |path: String| mail.call_ok("GET", &path, None).await;
+    let ticket =
+        async |session: &str| anyhow::Ok(get(format!("/v1/tickets?sessions={session}")).await?["tickets"][0].take());
+    let mia = receive("mia@example.org").await?;
+    let noa = receive("noa@example.org").await?;
+    mail.call_ok("POST", &format!("/v1/customers/{mia}/merge"), Some(json!({ "into": noa }))).await?;
+    ensure!(ticket(&mia).await?["customer"] == ticket(&noa).await?["customer"]);
+    mail.call_ok("DELETE", &format!("/v1/customers/{mia}/parent"), None).await?;
+    ensure!(ticket(&mia).await?["customer"] != ticket(&noa).await?["customer"]);
+
+    mail.call_ok("DELETE", &format!("/v1/customers/{noa}"), None).await?;
+    let is_erased = async || get(format!("/v1/conversations/{noa}")).await.ok()?["erased"].as_u64().filter(|n| *n > 0);
+    wait::until("the ticket is erased", DEFAULT_TIMEOUT, is_erased).await?;
+    for (source, into) in [(&mia, &noa), (&noa, &mia)] {
+        let path = format!("/v1/conversations/{source}/ticket/merge");
+        let refused = mail.call(&mail.owner, "POST", &path, Some(json!({ "into": into }))).await?;
+        ensure!(refused.status == 422 && refused.text().contains("erased"), "{}", refused.text());
+    }
+    ensure!(!ticket(&mia).await?["linked"].to_string().contains(&noa));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn colleague_takes_over_a_merged_ticket_and_answers_each_customer_under_their_subject() -> anyhow::Result<()> {
     let mail = MailSite::with_nodes(1).await?;
     let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX })).await?;
@@ -120,6 +151,7 @@ async fn teammate_and_stranger_join_a_thread_and_the_strangers_email_is_moved_ou
     let stranger = receive(&format!("From: eve@other.example\r\n{cited}\r\n{mixed}"), body).await?;
     let emails = get(format!("/v1/conversations/{session}/emails")).await?;
     ensure!(emails["emails"][2]["is_new_author"] == true && turn().await? == "owed", "{emails}");
+    ensure!(emails["emails"][1]["is_from_teammate"] == true && emails["emails"][1]["is_new_author"] == false);
     let is_found =
         async |session: &str| Some(get("/v1/search?q=zebra".into()).await.ok()?.to_string().contains(session));
     wait::until("search finds the email", DEFAULT_TIMEOUT, async || is_found(session).await?.then_some(())).await?;
@@ -136,5 +168,28 @@ async fn teammate_and_stranger_join_a_thread_and_the_strangers_email_is_moved_ou
     ensure!(!left.contains("Zebra") && !left.contains("eve@"), "{left}");
     let emails = get(format!("/v1/conversations/{session}/emails")).await?;
     ensure!(emails["thread"]["moved"][0]["session"] == new, "{emails}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn email_to_two_mailboxes_has_a_ticket_in_each_that_it_reaches() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX })).await?;
+    let billing = json!({ "platform": "email", "fields": { "address": "billing@shop.example" } });
+    mail.call_ok("PUT", "/v1/channel-accounts/billing", Some(billing)).await?;
+    let receive = async |id: u32, delivery: &str| {
+        let to = format!("To: {MAILBOX}\r\nCc: billing@shop.example\r\n{delivery}");
+        let raw = format!("From: mia@example.org\r\n{to}Message-ID: <{id}@example.org>\r\n\r\nHello\r\n");
+        json_of(&deliver(&mail, &bearer, &raw).await?)
+    };
+    let to_support = format!("Delivered-To: {MAILBOX}\r\n");
+    let to_billing = "Delivered-To: billing@shop.example\r\n";
+    ensure!(receive(1, "").await?["dup"] == false);
+    let in_support = receive(1, &to_support).await?;
+    let in_billing = receive(1, to_billing).await?;
+    ensure!(in_support["dup"] == true && in_billing["dup"] == true, "{in_support} {in_billing}");
+    ensure!(in_support["session"] != in_billing["session"]);
+    ensure!(receive(2, &to_support).await?["dup"] == false);
+    ensure!(receive(2, to_billing).await?["dup"] == false);
     Ok(())
 }

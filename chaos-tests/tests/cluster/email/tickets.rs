@@ -44,7 +44,8 @@ async fn offline_agent_answers_forwards_and_hands_back_a_queued_ticket() -> anyh
     ensure!(ticket().await?["turn"] == "theirs");
     let emails = mail.call_ok("GET", &format!("{path}/emails"), None).await?;
     for (at, to) in [(1, "noa@example.org"), (2, "noa@example.org"), (3, "mia@example.org")] {
-        ensure!(emails["emails"][at]["reply"] == json!({ "to": [to], "cc": [], "new": [], "offered": [] }), "{emails}");
+        let expected = json!({ "to": [to], "cc": [], "subject": "Door", "new": [], "offered": [] });
+        ensure!(emails["emails"][at]["reply"] == expected, "{emails}");
     }
 
     let forward = json!({ "to": "carrier@example.org", "subject": "Fwd: Door", "forward_of": session });
@@ -73,6 +74,13 @@ async fn offline_agent_answers_forwards_and_hands_back_a_queued_ticket() -> anyh
         async || mail.call(&mail.owner, "POST", &format!("{path}/transfer"), Some(json!({ "agent": bob }))).await;
     ensure!(transfer().await?.status != 200);
     as_bob("PUT", "/v1/me/seat", json!({ "state": "away", "out_of_office": false })).await?;
+    ensure!(transfer().await?.status == 200);
+    // A supervisor does the same for an agent who cannot.
+    let out_of_office = format!("/v1/seats/{bob}/out-of-office");
+    ensure!(mail.call(&mail.owner, "PUT", &out_of_office, None).await?.status == 204);
+    let is_requeued = async || (mail.call_ok("GET", &path, None).await.ok()?["state"] == "waiting").then_some(());
+    wait::until("the ticket is queued again", DEFAULT_TIMEOUT, is_requeued).await?;
+    ensure!(mail.call(&mail.owner, "DELETE", &out_of_office, None).await?.status == 204);
     ensure!(transfer().await?.status == 200);
     let customer = mail.call_ok("GET", &format!("/v1/customers/{session}"), None).await?;
     for path in [path.clone(), format!("/v1/conversations/{}", customer["session"].as_str().context("no customer")?)] {

@@ -75,6 +75,10 @@ pub enum Action {
     Confirm {
         nth: usize,
     },
+    /// The recipient's answer has continued the chat.
+    Answer {
+        nth: usize,
+    },
     Bounce {
         nth: usize,
     },
@@ -120,7 +124,8 @@ impl Generator<'_> {
             12..21 => Action::SubmitForm { browser: self.browser(), email: self.address() },
             21..29 => self.sign_in(),
             29..32 => Action::SignOut { browser: self.random.usize(..self.browsers) },
-            32..48 => Action::Reply { to: self.visitor(), resolves: self.random.bool() },
+            32..46 => Action::Reply { to: self.visitor(), resolves: self.random.bool() },
+            46..48 => Action::Answer { nth: self.nth() },
             48..54 => Action::Enter { who: self.anyone(), email: self.address() },
             54..59 => Action::Merge(self.visitor(), self.anyone()),
             59..62 => Action::Unlink(self.anyone()),

@@ -24,8 +24,11 @@ impl Site {
         let covered = search.finish();
 
         let until_ms = self.shards.now_ms().max(sealed_ms);
-        for thread in &covered.guest_in {
-            self.change(*thread, CustomerChange::EraseGuest { addresses: trusted_addresses(tree, &members), until_ms });
+        for thread in &covered.participant_in {
+            self.change(
+                *thread,
+                CustomerChange::EraseParticipant { addresses: trusted_addresses(tree, &members), until_ms },
+            );
         }
         let finish = |threads| {
             assert_eq!(self.change_directory(DirectoryChange::Erased { root, sealed_ms, threads }), Reply::Done);

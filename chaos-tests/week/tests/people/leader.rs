@@ -5,7 +5,7 @@ use crate::model::{ADDRESSES, Address, Id};
 use crate::shards::COUNT;
 use crate::site::{SITE, Site};
 use channels::testing::ready;
-use chat::limits::EMAIL_SECRET_BYTES;
+use chat::limits::{EMAIL_SECRET_BYTES, LEASE_MS};
 use chat::{ChannelTask, EmailKey, OutgoingStep, OutgoingWork, Reply, identifier_hash};
 use host::Host;
 use proto::ids::SessionId;
@@ -18,7 +18,6 @@ use std::collections::BTreeMap;
 
 /// After this time, every waiting or deferred email is due, and no lease is left.
 pub const PAUSE_MS: u64 = 120_000;
-pub const LEASE_MS: u64 = 30_000;
 /// A leader that needs more steps without an email is stuck.
 const STEPS_MAX: usize = 200;
 
@@ -130,7 +129,7 @@ impl Site {
 
     fn seal(&self, session: SessionId, work: &OutgoingWork, since_ms: u64) {
         let mut linked = Vec::new();
-        if work.may_borrow {
+        if work.may_use_linked {
             linked = ready(channels::customer::linked_claims(&self.shards, SITE, session)).unwrap();
         }
         let Outgoing { number, rechecks, .. } = work.email;

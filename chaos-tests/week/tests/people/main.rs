@@ -45,11 +45,11 @@ fn each_rule_catches_its_mutant() {
     let expected = [
         ("typed-links", Check::OneCustomer),
         ("merge-copies", Check::OwnDetails),
-        ("user-borrows-address", Check::Permitted),
+        ("user-uses-linked-address", Check::Permitted),
         ("recheck-lost", Check::Emailed),
         ("confirmation-travels", Check::Isolated),
         ("failure-stays-queued", Check::FailureShown),
-        ("erasure-skips-guests", Check::Erased),
+        ("erasure-skips-participants", Check::Erased),
     ];
     let mut survivors = Vec::new();
     for (name, check) in expected {

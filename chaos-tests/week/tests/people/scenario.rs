@@ -90,6 +90,7 @@ impl Scenario {
             Action::Erase(who) => self.erase(who)?,
             Action::Send(server) => self.send(server)?,
             Action::Confirm { nth } => self.confirm(nth)?,
+            Action::Answer { nth } => self.answer(nth),
             Action::Bounce { nth } => self.bounce(nth)?,
             Action::Unsubscribe { nth, is_undo } => self.unsubscribe(nth, is_undo),
             Action::Email { from, dmarc, cites } => self.receive(from, dmarc, &cites)?,
@@ -174,7 +175,12 @@ impl Scenario {
         if first == second {
             return Ok(());
         }
-        self.model.merge(first, second, self.site.merge(one, other))
+        let kept = self.root(other);
+        let has_user = first.iter().any(|id| matches!(id, Id::User(_)));
+        let is_kept = !has_user && !matches!(self.id_of(kept), Id::Chat(_));
+        self.model.merge(first, second, self.site.merge(one, other))?;
+        let holds = !is_kept || self.root(other) == kept;
+        Check::OneCustomer.require(holds, "a merge replaces the kept customer", (one, other))
     }
 
     fn unlink(&mut self, who: Who) -> Checked {
@@ -196,12 +202,19 @@ impl Scenario {
         let mut cited: Vec<&Received> = cites.iter().filter_map(|nth| nth_newest(&earlier, *nth)).collect();
         cited.dedup_by(|one, other| one.message_id == other.message_id);
         let ids: Vec<&str> = cited.iter().map(|email| email.message_id.as_str()).collect();
+        let is_own = cited.last().is_none_or(|nearest| {
+            if !self.model.entered_for(nearest.thread).is_empty() {
+                // The thread gets its new address by mail.
+                self.site.shards.settle();
+            }
+            self.site.view_of(SessionId(nearest.thread)).link.is_some_and(|link| link.to.address == author)
+        });
         let marker = self.site.marker();
         let (session, message_id) = self.site.receive(author, dmarc, &ids, &marker);
         let has_failed_dmarc = dmarc == Dmarc::Failed;
         let email =
             Received { thread: session.0, author, has_failed_dmarc, message_id, marker, is_erased: Certainty::No };
-        self.model.receive(email, cited.last().copied())
+        self.model.receive(email, cited.last().copied(), is_own)
     }
 
     fn send(&mut self, server: Server) -> Checked {
@@ -244,6 +257,14 @@ impl Scenario {
         self.check_others(id, before)
     }
 
+    fn answer(&mut self, nth: usize) {
+        let Some(Delivered { id, email, .. }) = nth_newest(&self.delivered, nth).cloned() else { return };
+        self.site.record_answer(id, email.to);
+        if matches!(id, Id::Chat(_)) {
+            self.model.update(id, |record, _| record.answer_from(email.to));
+        }
+    }
+
     fn bounce(&mut self, nth: usize) -> Checked {
         let Some(Delivered { id, email, is_latest, .. }) = nth_newest(&self.delivered, nth).cloned() else {
             return Ok(());
@@ -283,8 +304,8 @@ impl Scenario {
         let listed: BTreeSet<SessionId> = covered.members.iter().chain(&covered.linked).copied().collect();
         Check::Erased.require(listed == members, "an erasure covers the wrong records", (customer, &covered))?;
         let threads = covered.threads.iter().map(|thread| thread.0).collect();
-        let guest_in = covered.guest_in.iter().map(|thread| thread.0).collect();
-        let markers = self.model.erase(customer, &Coverage { threads, guest_in })?;
+        let participant_in = covered.participant_in.iter().map(|thread| thread.0).collect();
+        let markers = self.model.erase(customer, &Coverage { threads, participant_in })?;
         for (key, text) in self.site.shards.rows() {
             let found = markers.iter().find(|marker| text.contains(marker.as_str()));
             let detail = (customer, found, char::from(key[0]), &text);

@@ -70,6 +70,10 @@ impl Site {
         self.run(Command::SetVisitorInfo { session: self.session(id), about });
     }
 
+    pub fn record_answer(&self, id: Id, from: Address) {
+        self.change(self.session(id), CustomerChange::AnsweredFrom(from.to_owned()));
+    }
+
     pub fn submit_form(&self, id: Id, answers: &Facts) {
         self.change(self.session(id), CustomerChange::Form(pairs(answers)));
     }

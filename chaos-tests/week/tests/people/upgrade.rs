@@ -4,11 +4,12 @@
 
 use crate::actions::{Server, nth_newest};
 use crate::check::{Check, Checked};
-use crate::leader::{Email, LEASE_MS, PAUSE_MS};
+use crate::leader::{Email, PAUSE_MS};
 use crate::model::{ADDRESSES, Address, Facts, Id};
 use crate::seeds::Step;
 use crate::shards::{COUNT, index_of};
 use crate::site::{SITE, Site};
+use chat::limits::LEASE_MS;
 use fastrand::Rng;
 use host::Host;
 use proto::ids::SessionId;

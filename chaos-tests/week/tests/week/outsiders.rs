@@ -13,9 +13,7 @@ use week::TicketEvent;
 impl Week {
     /// Sometimes an email is passed on to someone who was on none, and they answer it.
     pub fn stranger_for(&mut self, id: usize) -> Option<String> {
-        // Every handoff from a bot makes the customer wait, which the oracle expects only after their own question.
-        let is_with_bot = self.cases[id].row.state == week::State::Bot;
-        let may_join = self.cases[id].is_email() && !is_with_bot && self.site.has_open_threads();
+        let may_join = self.cases[id].is_email() && self.site.has_open_threads();
         (may_join && self.percent(12)).then(|| format!("stranger{id}@elsewhere.example"))
     }
 

@@ -10,9 +10,9 @@ spec:
   rules:
     - matches:
         - path: {type: PathPrefix, value: /}
-      {{- with .Values.httpRoute.requestTimeout }}
+      {{- if and .Values.httpRoute.requestTimeout (not .Values.httpRoute.gkeHealthCheck) }}
       timeouts:
-        request: {{ . | quote }}
+        request: {{ .Values.httpRoute.requestTimeout | quote }}
       {{- end }}
       backendRefs:
         - name: {{ include "everdesk.name" . }}
@@ -29,6 +29,19 @@ spec:
     config:
       type: HTTP
       httpHealthCheck: {portSpecification: USE_SERVING_PORT, requestPath: /health/ready}
+  targetRef:
+    group: ""
+    kind: Service
+    name: {{ include "everdesk.name" . }}
+---
+apiVersion: networking.gke.io/v1
+kind: GCPBackendPolicy
+metadata:
+  name: {{ include "everdesk.name" . }}
+  labels: {{- include "everdesk.labels" . | nindent 4 }}
+spec:
+  default:
+    timeoutSec: 3600
   targetRef:
     group: ""
     kind: Service

@@ -70,6 +70,12 @@ impl Pages<'_> {
         })
     }
 
+    /// The URL to redirect to, if the view names an article by a former title.
+    pub fn redirect(&self, view: View<'_>) -> Option<String> {
+        let View::Article(title) = view else { return None };
+        self.center.renamed_article(title).map(|article| self.article_url(article))
+    }
+
     pub fn sitemap(&self) -> String {
         let mut xml = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
         xml.push_str("<urlset xmlns=\"http://www.sitemaps.org/schemas/sitemap/0.9\">\n");

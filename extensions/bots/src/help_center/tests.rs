@@ -49,6 +49,19 @@ fn pages_escape_titles_categories_answers_and_queries() {
 }
 
 #[test]
+fn former_title_redirects_to_a_public_article_unless_it_is_in_use() {
+    let renamed = |names: [&str; 2]| Entry { former_names: names.map(str::to_owned).into(), ..article("", "Yes") };
+    let center = center([
+        ("Our returns", renamed(["Retruns", "Hours"])),
+        ("Hours", article("", "Nine to five")),
+        ("Margin", Entry { public: false, ..renamed(["Prices", "Costs"]) }),
+    ]);
+    let redirect = |title| pages(&center).redirect(View::Article(title));
+    assert_eq!(redirect("Retruns").as_deref(), Some("../help/shop/articles/Our%20returns"));
+    assert_eq!(["Hours", "Prices", "Our returns"].map(redirect), [None, None, None]);
+}
+
+#[test]
 fn only_the_images_of_public_articles_are_public() {
     let answer = |id: &str| format!("## Menu\n![The menu](image:{id})");
     let [public, private, off] = ["a", "b", "c"].map(|digit| digit.repeat(16));

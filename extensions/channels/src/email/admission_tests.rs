@@ -120,7 +120,7 @@ fn a_forward_names_its_first_sender_who_is_not_us() {
 #[test]
 fn a_groups_email_finds_its_mailbox_by_delivered_to() {
     let email = with_headers(&format!("From: mia@home.example\nTo: help@shop.example\nDelivered-To: {MAILBOX}"));
-    assert_eq!(email.find_recipient_mailbox(&["sales@shop.example".into(), MAILBOX.into()]), Some(1));
+    assert_eq!(email.find_recipient_mailboxes(&["sales@shop.example".into(), MAILBOX.into()]), [1]);
 }
 
 #[test]

@@ -8,6 +8,7 @@ use super::outgoing_files::{link_label, split_by_size};
 use super::quote::possible_quotes;
 use super::reply_body::{Content, NO_TEXT_OMISSION, SUBJECT_OMISSION, content_of};
 use super::reply_text::SentText;
+use super::thread::without_prefixes;
 use crate::inbound::derive_cid;
 use crate::{Account, outbound, wire};
 use host::{Error, File, Host};
@@ -129,6 +130,19 @@ fn is_subject_only(email: &Incoming, content: &Content) -> bool {
     content.omissions == [NO_TEXT_OMISSION] && !email.thread.subject.is_empty() && !is_answer && !has_image
 }
 
+/// The subject that a thread has had so far. `of_replies` follows our last reply, so it counts only if the events have
+/// no subject.
+pub(super) fn kept_subject(events: &[Event], of_replies: &str) -> String {
+    events.iter().rev().find_map(subject_in).map_or_else(|| without_prefixes(of_replies), str::to_owned)
+}
+
+fn subject_in(event: &Event) -> Option<&str> {
+    match event.body.act() {
+        Some((_, Act::Attribute { whose: Whose::Conversation, name, value })) if name == SUBJECT => value.as_deref(),
+        _ => None,
+    }
+}
+
 pub(super) async fn set_subject(
     host: &impl Host,
     account: &Account,
@@ -138,11 +152,7 @@ pub(super) async fn set_subject(
 ) -> Result<(), Error> {
     let subject = wire::one_line(subject, ATTRIBUTE_BYTES_MAX);
     let mut open = events.iter().rev().take_while(|event| !matches!(event.body, EventBody::Closed { .. }));
-    let known = open.find_map(|event| match event.body.act() {
-        Some((_, Act::Attribute { whose: Whose::Conversation, name, value })) if name == SUBJECT => value.as_ref(),
-        _ => None,
-    });
-    if subject.is_empty() || known == Some(&subject) {
+    if subject.is_empty() || open.find_map(subject_in) == Some(subject.as_str()) {
         return Ok(());
     }
     let act = Act::Attribute { whose: Whose::Conversation, name: SUBJECT.into(), value: Some(subject) };

@@ -102,7 +102,7 @@ pub async fn check_answer(host: &impl Host, to: &Conversation, reply: &Reply) ->
     Ok(refusal(to, reply, &recipient, host.now_ms()))
 }
 
-/// Links the ticket that has a reply to the conversation that it may not join, which then returns to agents.
+/// Links the ticket that has a reply to the conversation that it may not join. Only the ticket waits for an answer.
 /// # Errors
 /// A temporary failure: deliver the email again.
 pub async fn link_ticket(

@@ -3,6 +3,8 @@
 use super::*;
 use crate::email::mime::Part;
 use proto::model::channel::{Delivery, FailureReason};
+use proto::model::email::EmailChange;
+use proto::model::thread::{EmailAddress, EmailPart};
 use proto::version::Feature;
 
 const KIM: &str = "kim@example.org";
@@ -47,6 +49,29 @@ fn resend(desk: &Desk, session: SessionId) -> (String, Vec<String>) {
     let seq = last_delivery(desk, session).of;
     ready(inbound::change(&desk.host, &desk.account, session, ChannelChange::Resend { seq })).unwrap();
     next_message(desk, session)
+}
+
+fn queued_seq(desk: &Desk, session: SessionId) -> u64 {
+    desk.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().unwrap().link.queue[0].seq
+}
+
+/// Queues a reply whose author names its recipient.
+fn write_to_mia(desk: &Desk, session: SessionId) {
+    let to = vec![EmailAddress { address: MIA.into(), name: "Mia".into() }];
+    let email = Box::new(EmailSend {
+        from: Party::System,
+        device: "rest".into(),
+        parts: vec![EmailPart { cid: "answer".into(), text: "Our answer".into(), attachments: Vec::new() }],
+        headers: EmailHeaders { to, ..EmailHeaders::default() },
+        reply_to: None,
+        html: None,
+        recipients: Vec::new(),
+        pins: Vec::new(),
+        customer_attributes: Vec::new(),
+        is_released: false,
+        opening: Opening::default(),
+    });
+    desk.host.apply(Command::SendEmail { session, site: desk.account.site, email }).unwrap();
 }
 
 #[test]
@@ -123,6 +148,51 @@ fn bounces_of_everyone_or_of_an_alias_fail_the_whole_email() {
         assert_eq!(last_delivery(&desk, thread).reason, Some(FailureReason::Unreachable));
         assert_eq!(resend(&desk, thread).1, [MIA, NOA, KIM]);
     }
+}
+
+#[test]
+fn resend_reaches_the_current_customer_and_never_a_former_one() {
+    for has_headers in [false, true] {
+        for fails_first in [false, true] {
+            let desk = desk_at(Feature::EmailDetails.since());
+            let thread = desk.receive(email(MIA, 1, "", "Hello"));
+            if has_headers {
+                write_to_mia(&desk, thread);
+            } else {
+                desk.write(thread, "Our answer", None);
+            }
+            if fails_first {
+                let seq = queued_seq(&desk, thread);
+                let reason = FailureReason::Other;
+                let failed = ChannelChange::Failed { seq, attempt: 0, reason, detail: "550".into() };
+                ready(inbound::change(&desk.host, &desk.account, thread, failed)).unwrap();
+            }
+            for customer in [NOA, KIM] {
+                desk.give_to(thread, Vec::new(), customer).unwrap();
+            }
+            let (raw, recipients) = resend(&desk, thread);
+            assert!(recipients == [KIM] && !raw.contains(MIA), "{raw}");
+        }
+    }
+}
+
+#[test]
+fn resend_to_a_cc_reaches_no_customer_after_a_change() {
+    let desk = desk_at(Feature::EmailDetails.since());
+    let (thread, id) = answered_to_three(&desk);
+    assert!(bounce(&desk, &id, NOA));
+    desk.give_to(thread, Vec::new(), "new@example.org").unwrap();
+    assert_eq!(resend(&desk, thread).1, [NOA]);
+}
+
+#[test]
+fn waiting_reply_of_a_ticket_is_not_discarded() {
+    let desk = desk_at(Feature::Outbox.since());
+    let session = desk.receive(email(MIA, 1, "", "Hello"));
+    desk.write(session, "Our answer", None);
+    let change = EmailChange::Discard { session, number: queued_seq(&desk, session) };
+    assert_eq!(desk.host.apply(Command::Email { change }).unwrap_err().status, 409);
+    assert_eq!(desk.queued(session), 1);
 }
 
 #[test]

@@ -8,8 +8,8 @@ use super::headers::address;
 use super::mime::Part;
 use super::outgoing::ID_HEADER;
 use super::placement::session_in;
-use super::reply::{automatic, automatic_reply_or_bulk, recipients, reply_address};
-use super::reply_address::{Signed, is_same_mailbox};
+use super::reply::{automatic, automatic_reply_or_bulk, recipient_mailboxes, reply_address};
+use super::reply_address::Signed;
 use super::report::Report;
 use super::thread::Thread;
 use bytes::Bytes;
@@ -53,8 +53,8 @@ pub struct Incoming {
     pub(super) forwarder: Option<String>,
     /// Best first.
     pub(super) contacts: Vec<Contact>,
-    /// Whether the email has the header with which Everdesk marks its notifications.
-    pub(super) suppresses_replies: bool,
+    /// Whether the email has the header with which Everdesk marks its notifications, and is no message of a ticket.
+    pub(super) is_notification: bool,
     /// Stays the same when the email is delivered again.
     pub(super) id: String,
     pub(super) thread: Thread,
@@ -80,8 +80,8 @@ impl Incoming {
         // A report quotes an email to a customer, so it must not be stored under another sender.
         let is_report = report.is_some();
         let suppresses_replies = email.fields().any(|(name, _)| name.eq_ignore_ascii_case(SUPPRESS_HEADER));
-        let is_ours =
-            suppresses_replies && is_marked || email.fields().any(|(name, _)| name.eq_ignore_ascii_case(ID_HEADER));
+        let has_own_id = email.fields().any(|(name, _)| name.eq_ignore_ascii_case(ID_HEADER));
+        let is_ours = suppresses_replies && is_marked || has_own_id;
         let mut thread = Thread::from_email(&email);
         // Some mail programs and gateways drop or rewrite the references. Those that are left are tried first.
         if !is_report && thread.references.iter().all(|id| session_in(id).is_none()) {
@@ -110,7 +110,7 @@ impl Incoming {
             forwarder: from.clone().filter(|from| !is_report && !is_ours && Signed::parse(from).is_none()),
             from,
             contacts: if is_report { Vec::new() } else { contact::candidates(&email) },
-            suppresses_replies,
+            is_notification: suppresses_replies && !has_own_id,
             id: email.headers.message_id().map_or_else(|| hex::encode(Sha256::digest(&raw)), str::to_owned),
             envelope: Envelope::read(&email, &thread),
             authentication: Authentication::read(&email),
@@ -196,7 +196,7 @@ impl Incoming {
 
     /// Leaves the email out if it is a notification from the cluster's own mailer, which has this address.
     pub fn ignore_notification_from(&mut self, mailer: &str) {
-        if self.suppresses_replies && self.from.as_ref().is_some_and(|from| from.eq_ignore_ascii_case(mailer)) {
+        if self.is_notification && self.from.as_ref().is_some_and(|from| from.eq_ignore_ascii_case(mailer)) {
             (self.automatic, self.contacts, self.forwarder) = (Some(SUPPRESS_HEADER), Vec::new(), None);
         }
     }
@@ -207,10 +207,10 @@ impl Incoming {
         self.contacts.iter().find(|contact| !is_own(contact)).cloned()
     }
 
-    /// The position in `mailboxes` of the first recipient that is one of them.
-    pub fn find_recipient_mailbox(&self, mailboxes: &[String]) -> Option<usize> {
-        let email = Part::parse_email_header(&self.raw).ok()?;
-        recipients(&email, |to| mailboxes.iter().position(|mailbox| is_same_mailbox(mailbox, to)))
+    /// The positions of the `mailboxes` that receive the email on the inbound route, in ascending order.
+    pub fn find_recipient_mailboxes(&self, mailboxes: &[String]) -> Vec<usize> {
+        let Ok(email) = Part::parse_email_header(&self.raw) else { return Vec::new() };
+        recipient_mailboxes(&email, mailboxes).into_iter().collect()
     }
 
     /// The session whose email this one reports as undeliverable.

@@ -2,11 +2,13 @@
 //! original message as failed.
 //! Invariant: no header can reach a web visitor, or change the contact of a conversation.
 
-use super::author::{NewEmail, Role, recognize};
+use super::author::{Customer, NewEmail, Role, recognize};
 use super::bounce;
 use super::comparison::Verdict;
 use super::contact::{Contact, forwarded_sender};
-use super::context::{HOUR_MS, count_recent, history, read_body, sent_text, set_subject, unverified_text};
+use super::context::{
+    HOUR_MS, count_recent, history, kept_subject, read_body, sent_text, set_subject, unverified_text,
+};
 use super::delivery::{
     self, Stored, add_note, admit_email, drop_unfiltered, mask, message_cid, passes_filters, store, store_as_notes,
 };
@@ -17,7 +19,7 @@ use super::identity::{Candidate, Identity, REMOVED_TEXT, UNSURE_TEXT, identify};
 use super::incoming::Incoming;
 use super::placement::{EMAILS_PER_HOUR_MAX, Place, Placement, import_pin, may_be_erased, open_thread, pin_of, relink};
 use super::reply_body::{Content, readable_text};
-use super::thread::Thread;
+use super::thread::{Thread, forwarded_subject};
 use crate::admission::{MAYBE_ERASED_TEXT, remember_left_out, visitor_of};
 use crate::inbound::{self, Outcome};
 use crate::{Account, LeftOut, Reason, Sender};
@@ -197,7 +199,10 @@ impl<H: Host> Intake<'_, H> {
         let is_exempt = email.is_released || state.earlier.is_some();
         // A released email may name no customer. An agent then changes the customer of its thread.
         let has_contact = is_exempt || email.contact(addresses).is_some();
-        let is_allowed = is_exempt || own.state.email.as_ref().is_some_and(|sender| sender.is_always_allowed);
+        // Two of our mailboxes could otherwise answer each other forever.
+        let is_always_allowed = own.state.email.as_ref().is_some_and(|known| known.is_always_allowed)
+            && !email.is_other_mailbox(account, &sender.user);
+        let is_allowed = is_exempt || is_always_allowed;
         let doubt = self.doubt.filter(|_| !is_exempt).unwrap_or_default();
         let left_out = match (email.automatic, &skip_reason) {
             (Some(header), _) if !is_allowed || !has_contact => automatic(&cid, header),
@@ -227,14 +232,19 @@ impl<H: Host> Intake<'_, H> {
         placement: &Placement<'_>,
     ) -> Result<Arrival, Error> {
         let (host, account, cid) = (self.host, self.account, message_cid(&admitted.email.id, 0));
-        let (subject, mut headers) = match Box::pin(self.mask(&mut admitted, own.visitor)).await {
+        let (mut subject, mut headers) = match Box::pin(self.mask(&mut admitted, own.visitor)).await {
             Err(error) if !error.is_temporary() && place.state.earlier.is_some() => {
                 return Ok(known_arrival(&place, &cid));
             }
             masked => masked?,
         };
         let Admitted { email, content, events, has_text, is_exempt } = *admitted;
-        let (place, is_flood) = Box::pin(placement.pin(host, place)).await?;
+        let customer = Box::pin(Customer::choose(host, account, &place, &contact.address, &email, &content)).await?;
+        if matches!(customer, Customer::Offered(_)) {
+            subject = forwarded_subject(&subject);
+        }
+        let (mut place, is_flood) = Box::pin(placement.pin(host, place, customer.session(account))).await?;
+        Box::pin(customer.open(host, account, &mut place, &subject, placement.pins[0], &cid)).await?;
         let (session, id, authserv) = (place.visitor.session, email.id.as_str(), account.get("trusted_authserv"));
         let is_from = email.from.as_ref() == Some(&contact.address);
         let verification = email.verify(&contact.address, authserv);
@@ -259,7 +269,7 @@ impl<H: Host> Intake<'_, H> {
                 return Ok(known_arrival(&place, &cid));
             }
             is_for_bots &= !Box::pin(placement.link_to_cited(host, &place)).await?;
-            let new = NewEmail { email: &email, headers: &headers, content: &content, events: &events };
+            let new = NewEmail { email: &email, headers: &headers, customer, events: &events };
             role = Box::pin(recognize(host, account, &place, new)).await?;
             is_for_bots &= role == Role::Ordinary;
             let is_from_person = email.automatic.is_none() && is_direct && !is_over_limit;
@@ -277,13 +287,14 @@ impl<H: Host> Intake<'_, H> {
             Box::pin(crate::customer::route_email(host, place.visitor, &place.state, verification.into())).await?;
         }
         let mut whole = self.command(&email, headers, device, placement);
-        if let Role::Answer(recipients) = role {
+        if let Role::Teammate(recipients) = role {
             whole.recipients = recipients;
         }
         let stored = Box::pin(store(host, (account.site, session, device), id, content, Some(whole))).await?;
         // A thread keeps its first subject.
         let first = place.state.email.as_ref().filter(|known| place.is_thread && !known.subject.is_empty());
-        set_subject(host, account, (session, &events), id, first.map_or(&subject, |known| &known.subject)).await?;
+        let subject = first.map_or(subject, |known| kept_subject(&events, &known.subject));
+        set_subject(host, account, (session, &events), id, &subject).await?;
         if !is_from || verification == Verification::Failed {
             let (key, text) = (format!("{id}\nunverified"), unverified_text(&email, is_from));
             add_note(host, account.site, session, &key, text).await?;

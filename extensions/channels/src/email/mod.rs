@@ -72,4 +72,5 @@ pub use outgoing::Batch;
 pub use placement::{email_pin, erased_thread_ids, import_pin, mark_as_side, message_pin, start_thread};
 pub use reply::{Received, Reply, Wrapping, extract_raw_email, fuzz, read};
 pub use reply_text::SentText;
+pub use thread::without_prefixes;
 pub use ticket::{Submission, TicketIntake};

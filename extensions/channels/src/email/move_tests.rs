@@ -409,6 +409,21 @@ fn users_tickets_follow_their_address_but_other_threads_do_not() {
 }
 
 #[test]
+fn senders_ticket_follows_an_edited_address_until_it_is_removed() {
+    let desk = Desk::with_moves();
+    desk.host.apply(Command::SetShardVersion { version: proto::version::VERSION_MAX }).unwrap();
+    let ticket = desk.receive(email(MIA, 1, "", "My door"));
+    desk.deliver_mail();
+    for (entered, expected) in [(Some(NOA), NOA), (None, MIA)] {
+        let values = vec![("email".to_owned(), entered.map(str::to_owned))];
+        let change = Box::new(CustomerChange::Set { by: Party::System, create: None, values });
+        desk.host.apply(Command::Customer { session: desk.root_of(ticket), site: desk.account.site, change }).unwrap();
+        desk.deliver_mail();
+        assert_eq!(desk.reply(ticket, expected).1, [expected]);
+    }
+}
+
+#[test]
 fn users_tickets_follow_their_address_beyond_one_page() {
     let desk = Desk::with_moves();
     desk.set_user(&[("user", "17"), ("email", MIA)]);

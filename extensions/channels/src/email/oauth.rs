@@ -74,6 +74,12 @@ pub fn smtp_login(account: &Account, login: Login) -> Login {
     }
 }
 
+/// Whether replies are sent by another user than the one whose mailbox is read. By default, Exchange then saves them
+/// only in that user's Sent Items. Source: Microsoft, "Automatically save sent items in delegator's mailbox".
+pub fn is_sent_by_delegate(account: &Account, login: Login) -> bool {
+    !smtp_login(account, login).user.eq_ignore_ascii_case(Mailbox::user(account))
+}
+
 /// The claim `upn` of a JSON Web Token. The mail server checks the signature.
 fn user_of(token: &str) -> Option<String> {
     let payload = Base64UrlUnpadded::decode_vec(token.split('.').nth(1)?).ok()?;
@@ -101,14 +107,15 @@ pub struct Tokens {
 pub fn authorize_url(account: &Account) -> Option<String> {
     let mut query = Serializer::new(String::new());
     query.extend_pairs([("response_type", "code"), ("client_id", account.get("client_id"))]);
-    query.append_pair("login_hint", Mailbox::user(account));
     let url = match Provider::of(account)? {
         Provider::Google => {
+            query.append_pair("login_hint", Mailbox::user(account));
             // Without both, Google issues a refresh token only at the first consent.
             query.extend_pairs([("scope", GOOGLE_SCOPE), ("access_type", "offline"), ("prompt", "consent")]);
             format!("{}/o/oauth2/v2/auth", origin(account, "https://accounts.google.com"))
         }
         Provider::Microsoft => {
+            // Microsoft's OpenID Connect reference forbids `login_hint` together with `select_account`.
             query.extend_pairs([("scope", MICROSOFT_SCOPE), ("prompt", "select_account")]);
             microsoft_url(account, "authorize")
         }
@@ -247,6 +254,8 @@ mod tests {
             let form = String::from_utf8_lossy(request.body());
             assert!(request.uri() == url && form.contains(grant) && form.contains("secret=s%26cret"), "{form}");
             assert_eq!(authorize_url(&fixture.account).is_some(), provider != "microsoft_app");
+            let has_hint = authorize_url(&fixture.account).is_some_and(|url| url.contains("login_hint"));
+            assert_eq!(has_hint, provider == "google");
         }
     }
 
@@ -308,5 +317,16 @@ mod tests {
             assert!(validate(&fixture(provider, tenant).account).is_err(), "{provider} {tenant}");
         }
         assert_eq!(validate(&fixture("microsoft", "").account), Ok(()));
+    }
+
+    #[test]
+    fn only_another_user_who_signed_in_is_a_delegate() {
+        let fixture = fixture("microsoft", "shop.example");
+        let user = Mailbox::user(&fixture.account);
+        for (upn, expected) in [("admin@other.example".to_owned(), true), (user.to_uppercase(), false)] {
+            let claims = Base64UrlUnpadded::encode_string(json!({ "upn": upn }).to_string().as_bytes());
+            let login = Login { user: user.to_owned(), secret: format!("header.{claims}.signature"), is_token: true };
+            assert_eq!(is_sent_by_delegate(&fixture.account, login), expected, "{upn}");
+        }
     }
 }

@@ -4,9 +4,14 @@ use super::*;
 use crate::email::backlog::{OldEmail, open_own_thread, unanswered_threads};
 use crate::email::{FileSource, accept_sent, linked_addresses, move_email, refresh_linked};
 use chat::{Audience, Turn};
+use proto::client::InboxLine;
+use proto::ids::{AgentId, BotId};
 use proto::model::attachment::Attachment;
+use proto::model::automation::{AutomationTrigger, RuleAction, RuleRun};
+use proto::model::bot::{BotAnswer, BotCandidate, BotParameters, BotRecord, HandoffReason, Step};
+use proto::model::channel::FailureReason;
 use proto::model::directory::DirectoryChange;
-use proto::model::thread::EmailState;
+use proto::model::thread::{EmailAddress, EmailPart, EmailState};
 use proto::model::ticket::TicketChange;
 use proto::version::Feature;
 
@@ -64,6 +69,33 @@ impl Desk {
         self.host.apply(Command::Directory { site: self.account.site, change }).unwrap();
     }
 
+    fn line_of(&self, session: SessionId) -> InboxLine {
+        self.host.read(|shard, rows| shard.inbox_summary(rows, session)).unwrap().unwrap()
+    }
+
+    /// Resolves the thread, and lets a bot take Mia's next email. Returns the seq of that email.
+    fn ask_bot(&self, session: SessionId) -> u64 {
+        self.host.apply(Command::Close { session, by: Party::System }).unwrap();
+        let terms =
+            BotParameters { bot: BotId(1), name: "Bot".into(), answer_ms: 60_000, idle_ms: 900_000, team: None };
+        let bots = [BotCandidate { when: Vec::new(), cooldown_ms: 0, terms }];
+        let email = Box::new(EmailSend {
+            from: Party::Visitor,
+            device: DEVICE.into(),
+            parts: vec![EmailPart { cid: "question".into(), text: "When?".into(), attachments: Vec::new() }],
+            headers: self.headers(session).remove(0).headers,
+            reply_to: None,
+            html: None,
+            recipients: Vec::new(),
+            pins: Vec::new(),
+            customer_attributes: Vec::new(),
+            is_released: false,
+            opening: Opening { bots: bots.into(), ..Opening::default() },
+        });
+        self.host.apply(Command::SendEmail { session, site: self.account.site, email }).unwrap();
+        self.headers(session)[1].of
+    }
+
     fn move_out(&self, session: SessionId, seq: u64) -> Result<SessionId, Error> {
         ready(move_email(&self.host, &Names, &self.account, session, seq))
     }
@@ -91,6 +123,46 @@ fn verified_stranger_reaches_no_bot() {
     let events = desk.host.events(thread);
     let last = events.iter().rfind(|event| event.body.message_author().is_some()).unwrap();
     assert_eq!(last.body.sent_by().unwrap().1, DEVICE_WITHOUT_BOTS);
+}
+
+#[test]
+fn stranger_in_a_bots_ticket_makes_the_customer_wait_only_if_unanswered() {
+    for is_answered in [true, false] {
+        let (desk, session) = Desk::with_open_thread(PASS);
+        let question_seq = desk.ask_bot(session);
+        if is_answered {
+            let record = BotRecord { question_seq, step: Some(Step::Knowledge), ..BotRecord::default() };
+            let answer = Box::new(BotAnswer { text: "On Monday".into(), record, ..BotAnswer::default() });
+            desk.host.apply(Command::BotAnswer { session, bot: BotId(1), answer }).unwrap();
+        }
+        let work = || desk.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().unwrap();
+        let queued = work().link.queue.len();
+        assert_eq!(desk.receive(email(EVE, 2, &answering(1), "Tell me")), session);
+        assert_eq!(work().link.queue.len() > queued, !is_answered, "the handoff text");
+        assert!(desk.is_owed(session));
+        let raw = format!("From: {MAILBOX}\r\nTo: {EVE}\r\n{}\r\nAsk Mia", answering(2));
+        ready(accept_sent(&desk.host, &desk.account, Incoming::read(raw.into()).unwrap(), true)).unwrap();
+        assert_eq!(desk.is_owed(session), !is_answered);
+    }
+}
+
+#[test]
+fn answered_ticket_in_the_queue_is_neither_unread_nor_waiting() {
+    for is_from_teammate in [true, false] {
+        let (desk, thread) = Desk::with_open_thread("");
+        let listed = || (desk.line_of(thread).unread, desk.line_of(thread).waits_since_ms);
+        assert_eq!(listed(), (1, Some(1_000)));
+        if is_from_teammate {
+            desk.receive(bens_answer(""));
+        } else {
+            let raw = format!("From: {MAILBOX}\r\nTo: {MIA}\r\n{}\r\nFixed", answering(1));
+            ready(accept_sent(&desk.host, &desk.account, Incoming::read(raw.into()).unwrap(), true)).unwrap();
+        }
+        assert_eq!(listed(), (0, None));
+        *desk.host.clock_ms.lock() = 9_000;
+        desk.receive(email(MIA, 3, &answering(1), "Still broken"));
+        assert_eq!(listed().1, Some(9_000));
+    }
 }
 
 #[test]
@@ -177,11 +249,170 @@ fn teammates_answer_ends_the_wait_unless_it_failed() {
 }
 
 #[test]
+fn teammates_answer_triggers_no_rule_and_gets_a_reminder_if_someone_is_verified() {
+    for verified in [None, Some(MIA), Some(BEN)] {
+        let results = |author: &str| match author.split_once('@').filter(|_| verified == Some(author)) {
+            Some((_, domain)) => {
+                format!("Authentication-Results: mx.shop.example; dmarc=pass header.from={domain}\r\n")
+            }
+            None => String::new(),
+        };
+        let (desk, session) = Desk::with_open_thread(&results(MIA));
+        desk.receive(bens_answer(&results(BEN)));
+        let context = |anchor| desk.host.read(|shard, rows| shard.rule_context(rows, session, anchor)).unwrap();
+        assert!(context(Some(desk.headers(session)[1].of)).is_none());
+        let silence = context(None).unwrap();
+        assert!(silence.due_ms(AutomationTrigger::VisitorSilent, 1).is_some());
+        let actions = vec![RuleAction::Say("Still there?".into())];
+        let run = Box::new(RuleRun { rule: "Remind".into(), anchor: silence.anchor, seen: silence.seen, actions });
+        desk.host.apply(Command::RunRule { session, site: desk.account.site, run }).unwrap();
+        if verified.is_some() {
+            assert_eq!(desk.queued(session), 1, "{verified:?}");
+            assert!(matches!(desk.decide(session), Ok(crate::gate::Decision::Email(..))));
+        } else {
+            assert_eq!(desk.queued(session), 0, "anyone could have sent both emails");
+        }
+    }
+}
+
+#[test]
+fn strangers_email_hands_off_without_blaming_the_bot() {
+    let (desk, thread) = Desk::with_open_thread("");
+    desk.ask_bot(thread);
+    desk.receive(email(EVE, 3, &answering(1), "Me too"));
+    let reason = desk.host.events(thread).iter().find_map(|event| event.body.bot_record()?.2.handoff);
+    assert_eq!(reason, Some(HandoffReason::NeedsAgent));
+}
+
+#[test]
 fn teammates_answer_leaves_a_resolved_ticket_closed() {
     let (desk, session) = Desk::with_open_thread("");
     desk.host.apply(Command::Close { session, by: Party::System }).unwrap();
     assert_eq!(desk.receive(bens_answer("")), session);
     assert!(!desk.is_open(session) && desk.texts(session).len() == 2);
+}
+
+#[test]
+fn teammates_remark_needs_a_review_and_is_not_the_answered_email() {
+    let (desk, thread) = Desk::with_open_thread("");
+    desk.receive(bens_answer(""));
+    desk.receive(email(BEN, 3, &answering(1), "We could go to 35%"));
+    let ticket = desk.ticket_of(thread);
+    assert!(matches!(ticket.turn, Turn::Review { .. }) && ticket.awaiting.is_empty());
+    assert!(desk.line_of(thread).unread > 0 && desk.email_state(thread).open.newcomers.is_empty());
+    let (raw, recipients, _) = desk.reply(thread, "rest");
+    assert!(recipients == [MIA] && raw.contains("In-Reply-To: <1@example.org>"), "{raw}");
+}
+
+#[test]
+fn teammates_remark_ends_no_wait() {
+    let (desk, thread) = Desk::with_open_thread("");
+    let turn = desk.ticket_of(thread).turn;
+    desk.receive(email(BEN, 2, &answering(1), "We could go to 35%"));
+    let ticket = desk.ticket_of(thread);
+    assert!(ticket.turn == turn && ticket.awaiting.is_empty());
+}
+
+#[test]
+fn teammates_remark_on_a_resolved_ticket_mentions_its_owner() {
+    let (desk, session) = Desk::with_open_thread("");
+    desk.host.apply(Command::Reassign { session, agent: AgentId(4) }).unwrap();
+    desk.host.apply(Command::Close { session, by: Party::System }).unwrap();
+    desk.receive(email(BEN, 2, &answering(1), "fyi"));
+    let mentions_owner =
+        |event: &Event| matches!(event.body.act(), Some((_, Act::Note { mentions, .. })) if *mentions == [AgentId(4)]);
+    assert!(!desk.is_open(session) && desk.host.events(session).iter().any(mentions_owner));
+}
+
+#[test]
+fn teammates_remark_on_a_resolved_ticket_without_an_owner_needs_a_review() {
+    let (desk, session) = Desk::with_open_thread("");
+    desk.host.apply(Command::Close { session, by: Party::System }).unwrap();
+    desk.receive(email(BEN, 2, &answering(1), "fyi"));
+    assert!(matches!(desk.ticket_of(session).turn, Turn::Review { .. }));
+}
+
+#[test]
+fn teammates_first_email_is_an_answered_ticket_of_its_outside_recipient() {
+    let raw = format!(
+        "From: {BEN}\r\nTo: carl@shop.example, {MIA}\r\nCc: {MAILBOX}, {NOA}\r\nMessage-ID: <1@example.org>\r\n\r\nIBAN?"
+    );
+    let first = || Incoming::read(raw.clone().into()).unwrap();
+    for commands in 0..10 {
+        let desk = Desk::with_open_threads();
+        desk.host.fake.state().teammates.insert("carl@shop.example".into());
+        *desk.host.commands_left.lock() = Some(commands);
+        assert!(desk.try_accept(first()).err().is_none_or(|error| error.is_temporary()));
+        *desk.host.commands_left.lock() = None;
+        let thread = desk.receive(first());
+        assert_eq!(desk.email_state(thread).contact, MIA, "{commands}");
+        assert_eq!(desk.root_of(thread), desk.sender(MIA));
+        assert!(desk.is_open(thread) && desk.ticket_of(thread).turn == Turn::Theirs);
+        assert_eq!(desk.thread_of(thread).cc, [NOA]);
+        assert_eq!(desk.receive(email(MIA, 2, &answering(1), "Here it is")), thread);
+        assert!(desk.is_owed(thread) && desk.ticket_of(thread).awaiting.is_empty());
+    }
+}
+
+#[test]
+fn teammate_is_the_customer_of_an_internal_request_or_a_failed_email() {
+    let desk = Desk::with_open_threads();
+    for email in [email(BEN, 5, "", "My badge"), bens_answer(FAIL)] {
+        let thread = desk.receive(email);
+        assert!(desk.email_state(thread).contact == BEN && desk.is_owed(thread));
+    }
+}
+
+#[test]
+fn customer_of_a_teammates_forward_gets_their_own_subject() {
+    let desk = Desk::with_open_threads();
+    let raw =
+        format!("From: {BEN}\r\nTo: {MAILBOX}\r\nSubject: Fwd: Re: Rug\r\n\r\nYours\r\n\r\nFrom: {MIA}\r\n\r\nHi");
+    let thread = desk.receive(Incoming::read(raw.into()).unwrap());
+    desk.give_to(thread, Vec::new(), MIA).unwrap();
+    assert_eq!(desk.email_state(thread).subject, "Rug");
+}
+
+#[test]
+fn move_resolves_the_ticket_that_only_this_email_had_reopened() {
+    for has_more in [false, true] {
+        let (desk, session) = Desk::with_open_thread("");
+        desk.host.apply(Command::Close { session, by: Party::System }).unwrap();
+        *desk.host.clock_ms.lock() += 60_000;
+        desk.receive(email(MIA, 2, &answering(1), "My lamp"));
+        if has_more {
+            desk.receive(email(MIA, 3, &answering(1), "My door again"));
+        }
+        desk.move_out(session, desk.headers(session)[1].of).unwrap();
+        assert_eq!(desk.is_open(session), has_more);
+    }
+}
+
+#[test]
+fn bounced_reply_is_resent_to_the_corrected_customer() {
+    let (desk, session) = Desk::with_open_thread("");
+    let to = vec![EmailAddress { address: MIA.into(), name: String::new() }];
+    let email = Box::new(EmailSend {
+        from: Party::System,
+        device: "rest".into(),
+        parts: vec![EmailPart { cid: "answer".into(), text: "It is 90".into(), attachments: Vec::new() }],
+        headers: EmailHeaders { to, ..EmailHeaders::default() },
+        reply_to: None,
+        html: None,
+        recipients: Vec::new(),
+        pins: Vec::new(),
+        customer_attributes: Vec::new(),
+        is_released: false,
+        opening: Opening::default(),
+    });
+    desk.host.apply(Command::SendEmail { session, site: desk.account.site, email }).unwrap();
+    let seq = desk.headers(session)[1].of;
+    let change = |change| ready(inbound::change(&desk.host, &desk.account, session, change)).unwrap();
+    change(ChannelChange::Failed { seq, attempt: 0, reason: FailureReason::Unreachable, detail: "550".into() });
+    desk.give_to(session, Vec::new(), MIA_AT_WORK).unwrap();
+    change(ChannelChange::Resend { seq });
+    let work = desk.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().unwrap();
+    assert_eq!(work.email.unwrap().headers[0].to, [MIA_AT_WORK]);
 }
 
 #[test]
@@ -295,4 +526,15 @@ fn move_keeps_the_authors_earlier_question_and_refuses_other_events() {
     }
     desk.move_out(thread, seq).unwrap();
     assert_eq!(desk.ticket_of(thread).turn, turn);
+    let line = desk.line_of(thread);
+    assert_eq!((line.text.as_str(), line.unread), ("My door", 1));
+}
+
+#[test]
+fn move_restores_the_cc_that_the_email_had_replaced() {
+    let (desk, thread) = Desk::with_open_thread(WITH_NOA);
+    desk.receive(email(MIA, 2, &format!("Cc: {EVE}\r\n{}", answering(1)), "My lamp"));
+    assert_eq!(desk.thread_of(thread).cc, [EVE]);
+    desk.move_out(thread, desk.headers(thread)[1].of).unwrap();
+    assert_eq!(desk.reply(thread, "rest").1, [MIA, NOA]);
 }

@@ -200,7 +200,8 @@ impl Batch {
         Ok(erased.iter().map(|address| format!("{address}: this person was erased")).collect())
     }
 
-    /// Quotes the answered email if the author chose so, or if the mailbox quotes and every recipient was on it.
+    /// Quotes the answered email if the author chose so, or if the mailbox quotes and every recipient was on it. The
+    /// earlier emails that every recipient was on follow it.
     /// # Errors
     /// The author chose to quote an email that cannot be read now. Other replies do not wait for their quote.
     pub async fn add_quote(
@@ -218,9 +219,13 @@ impl Batch {
             Err(error) if error.is_temporary() && choice.is_some() => return Err(Failure::retry(error.detail)),
             found => found.ok().flatten(),
         };
-        let mut recipients = recipients_of(headers);
-        self.quote = quote
-            .filter(|quote| choice.is_some() || recipients.all(|one| chat::is_on_email(&quote.email.headers, one)));
+        let recipients: Vec<&str> = recipients_of(headers).map(String::as_str).collect();
+        self.quote = quote.filter(|quote| choice.is_some() || quote.is_known_to(&recipients));
+        if let Some(quote) = &mut self.quote {
+            let earlier = quote.add_earlier(host, account, session, reply.seq, &recipients);
+            // No reply waits for the earlier emails.
+            Box::pin(earlier).await.ok();
+        }
         Ok(())
     }
 
@@ -255,6 +260,7 @@ impl Batch {
         let header = |name, value: &str| HeaderValue::new(HeaderName::new_from_ascii_str(name), value.to_owned());
         // An email that starts a new thread gets no `Re:` prefix.
         let subject = match (thread.references.is_empty(), thread.subject.as_str()) {
+            _ if headers.omits_subject => name.clone(),
             (true, "") => name.clone(),
             (true, subject) => subject.to_owned(),
             (false, "") => "Re:".to_owned(),

@@ -185,8 +185,13 @@ impl<'a> Placement<'a> {
     }
 
     /// Stores the choice, unless another node was first. Returns the session that won, and whether the sender has
-    /// written too often for bots.
-    pub async fn pin(&self, host: &impl Host, place: Place) -> Result<(Place, bool), Error> {
+    /// written too often for bots. A new thread belongs to `customer`, or else to the sender.
+    pub async fn pin(
+        &self,
+        host: &impl Host,
+        place: Place,
+        customer: Option<SessionId>,
+    ) -> Result<(Place, bool), Error> {
         if place.is_pinned {
             return Ok((place, false));
         }
@@ -195,7 +200,8 @@ impl<'a> Placement<'a> {
         let with_limit = |emails_per_hour_max| {
             let bytes_per_day_max = chat::limits::ATTACHMENT_DAY_BYTES_MAX;
             let quota = SenderQuota { sender, bytes: self.raw.len() as u64, emails_per_hour_max, bytes_per_day_max };
-            let (parent, quota) = place.is_thread.then_some((known_parent.unwrap_or(sender), quota)).unzip();
+            let (parent, quota) =
+                place.is_thread.then_some((known_parent.or(customer).unwrap_or(sender), quota)).unzip();
             Pin { email: self.pins[0], message_id: Some(self.pins[1]), thread, parent, quota }
         };
         let is_over_limit = match put_pin(host, self.account, with_limit(EMAILS_PER_HOUR_MAX)).await {

@@ -8,7 +8,7 @@ use super::incoming::Incoming;
 use super::mime::{self, LimitExceeded, Part};
 use super::password_links;
 use super::placement::{message_pin, read_pins, session_in};
-use super::reply_address::Signed;
+use super::reply_address::{Signed, is_same_mailbox};
 use super::reply_body::FILES_MAX;
 use super::thread::Thread;
 use crate::Account;
@@ -17,9 +17,12 @@ use chat::percent;
 use host::{Error, Host};
 use mail_parser::MimeHeaders;
 use sha2::{Digest, Sha256};
+use std::collections::BTreeSet;
 
-/// Headers that name a recipient. Not every server puts the reply address into the first.
-const RECIPIENT_HEADERS: [&str; 6] = ["To", "Cc", "Delivered-To", "X-Original-To", "Envelope-To", "X-Forwarded-To"];
+/// Headers in which the author names recipients.
+const ADDRESS_HEADERS: [&str; 2] = ["To", "Cc"];
+/// Headers in which a server names the recipients of one delivery.
+const DELIVERY_HEADERS: [&str; 4] = ["Delivered-To", "X-Original-To", "Envelope-To", "X-Forwarded-To"];
 /// Headers that mark an automatic email, unless their value is `no` or `false`. Source: RFC 3834, and the products that
 /// predate it.
 const AUTO_REPLY_HEADERS: [&str; 10] = [
@@ -217,14 +220,35 @@ fn find_marker(email: &Part<'_>, is_skipped: fn(&str, &str) -> bool) -> Option<&
 }
 
 pub(super) fn reply_address(email: &Part<'_>) -> Option<Signed> {
-    recipients(email, Signed::parse)
+    let mut fields =
+        email.fields().filter(|(name, _)| is_among(name, &ADDRESS_HEADERS) || is_among(name, &DELIVERY_HEADERS));
+    fields.find_map(|(_, value)| value.split(is_separator).find_map(Signed::parse))
 }
 
-/// The first result of `find` for a word of the headers that name recipients.
-pub(super) fn recipients<T>(email: &Part<'_>, find: impl Fn(&str) -> Option<T>) -> Option<T> {
-    let is_recipient = |name: &str| RECIPIENT_HEADERS.iter().any(|known| name.eq_ignore_ascii_case(known));
-    let mut recipients = email.fields().filter(|(name, _)| is_recipient(name));
-    recipients.find_map(|(_, value)| value.split(is_separator).find_map(&find))
+/// The positions of the `mailboxes` that receive the email, in ascending order. The topmost delivery header that names
+/// one decides, because lower ones are from an earlier delivery or from the author. Without it, To and Cc decide.
+pub(super) fn recipient_mailboxes(email: &Part<'_>, mailboxes: &[String]) -> BTreeSet<usize> {
+    let position = |to: &str| {
+        let exact = mailboxes.iter().position(|mailbox| mailbox.eq_ignore_ascii_case(to));
+        exact.or_else(|| mailboxes.iter().position(|mailbox| is_same_mailbox(mailbox, to)))
+    };
+    let mut addressed = BTreeSet::new();
+    for (name, value) in email.fields() {
+        let named = value.split(is_separator).filter_map(position);
+        if is_among(name, &ADDRESS_HEADERS) {
+            addressed.extend(named);
+        } else if is_among(name, &DELIVERY_HEADERS) {
+            let delivered: BTreeSet<usize> = named.collect();
+            if !delivered.is_empty() {
+                return delivered;
+            }
+        }
+    }
+    addressed
+}
+
+fn is_among(name: &str, headers: &[&str]) -> bool {
+    headers.iter().any(|known| name.eq_ignore_ascii_case(known))
 }
 
 /// Whether the character cannot be part of an address in a header.

@@ -33,6 +33,8 @@ const TO: usize = 2;
 const SUBJECT: usize = 3;
 /// Words that begin a sentence like `On 3 May, Shop wrote:`.
 const ATTRIBUTION_OPENERS: [&str; 9] = ["On ", "At ", "Am ", "Le ", "El ", "Em ", "Op ", "Il giorno ", "在 "];
+/// How many of our lines above an inline answer are kept as its question.
+const QUESTION_LINES_MAX: usize = 4;
 /// Maximum number of lines in a signature. A longer text below `-- ` is kept.
 const SIGNATURE_LINES_MAX: usize = 6;
 /// The line above a signature. Source: RFC 3676, section 4.3.
@@ -83,6 +85,8 @@ enum Kind {
     Blank,
     /// A line of our email.
     Sent,
+    /// A line of our email that stays in the text, because the visitor has answered below it.
+    Question,
     /// Added by the mail client above our email.
     Attribution,
     Visitor,
@@ -120,6 +124,7 @@ pub fn extract_reply_text(text: &str, sent: &SentText) -> ReplyText {
     for at in ambiguous {
         lines[at].kind = if lines[at].has_quote_marker { Kind::LeftOut } else { Kind::Visitor };
     }
+    mark_questions(&mut lines, &sent.session);
     let (text, left_out) = (join_lines(&lines, Kind::Visitor), join_lines(&lines, Kind::LeftOut));
     let (text, left_out) = if text.is_empty() { (left_out, text) } else { (text, left_out) };
     ReplyText { text, left_out, trimmed: trimmed_lines(&lines, &sent.session) }
@@ -424,6 +429,27 @@ fn mark_signature(lines: &mut [Line<'_>]) {
     }
 }
 
+/// Keeps the paragraphs of our email below which the visitor has typed. A single answer may be a rating or a choice,
+/// which must stand alone, so its question is only listed as trimmed.
+fn mark_questions(lines: &mut [Line<'_>], session: &str) {
+    let is_question =
+        |line: &&Line<'_>| line.kind == Kind::Sent && !line.is_link_tail && !is_own_link(line.text, session);
+    let mut questions: Vec<Range<usize>> = Vec::new();
+    // The position after the last line that is not blank.
+    let mut end = 0;
+    for (at, line) in lines.iter().enumerate().filter(|(_, line)| line.kind != Kind::Blank) {
+        let count = lines[..end].iter().rev().take(QUESTION_LINES_MAX).take_while(is_question).count();
+        if line.kind == Kind::Visitor && count > 0 {
+            questions.push(end - count..end);
+        }
+        end = at + 1;
+    }
+    let kind = if questions.len() > 1 { Kind::Question } else { Kind::Attribution };
+    for at in questions.into_iter().flatten() {
+        lines[at].kind = kind;
+    }
+}
+
 /// The removed lines that are not provably our own text.
 fn trimmed_lines(lines: &[Line<'_>], session: &str) -> String {
     let (mut trimmed, mut link) = (Vec::new(), String::new());
@@ -451,8 +477,12 @@ fn trimmed_lines(lines: &[Line<'_>], session: &str) -> String {
 }
 
 fn join_lines(lines: &[Line<'_>], kind: Kind) -> String {
-    let kept = lines.iter().filter(|line| line.kind == kind || line.kind == Kind::Blank);
-    let mut kept: Vec<&str> = kept.map(|line| if line.text.is_empty() { "" } else { line.raw.trim_end() }).collect();
+    let kept = lines.iter().filter_map(|line| match line.kind {
+        Kind::Question if kind == Kind::Visitor => Some(format!("> {}", line.text)),
+        Kind::Blank => Some(String::new()),
+        own => (own == kind).then(|| line.raw.trim_end().to_owned()),
+    });
+    let mut kept: Vec<String> = kept.collect();
     kept.dedup_by(|next, line| next.is_empty() && line.is_empty());
     kept.join("\n").trim().to_owned()
 }

@@ -66,6 +66,22 @@ fn additions_to_our_lines_are_trimmed_without_our_links() {
 }
 
 #[test]
+fn inline_answers_keep_their_questions() {
+    let ours = "Hello Ada,\n\nHow many do you need?\n\nWhich color would\nyou like?\n\nKind regards";
+    let sent = SentText { address: "desk@shop.example".into(), paragraphs: vec![ours.into()], ..SentText::default() };
+    let sent = SentText { session: SESSION.into(), ..sent };
+    let attribution = "On 3 Nov, Shop <desk@shop.example> wrote:";
+    for marker in ["> ", ""] {
+        let quoted: String = ours.lines().flat_map(|line| [marker, line, "\n"]).collect();
+        let one = format!("{attribution}\n{}", quoted.replace("need?\n", "need?\nFour\n"));
+        let found = extract_reply_text(&one, &sent);
+        assert_eq!((found.text.as_str(), found.trimmed), ("Four", format!("{attribution}\nHow many do you need?")));
+        let both = extract_reply_text(&one.replace("like?\n", "like?\nGreen\n"), &sent);
+        assert_eq!(both.text, "> How many do you need?\nFour\n\n> Which color would\n> you like?\nGreen");
+    }
+}
+
+#[test]
 fn every_line_of_a_generated_reply_is_returned_or_is_our_own_text() {
     let link = link();
     let own = [OURS[0], OURS[1], link.as_str(), ""];

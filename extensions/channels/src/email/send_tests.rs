@@ -345,6 +345,47 @@ fn reply_quotes_the_answered_email_and_its_echo_is_removed() {
 }
 
 #[test]
+fn later_reply_quotes_the_earlier_emails_that_every_recipient_was_on() {
+    let desk = quoting_desk();
+    let session = desk.receive(email(MIA, 1, "", "The lamp flickers"));
+    let act = Act::Note { text: "Between us".into(), mentions: vec![] };
+    let site = Some(desk.account.site);
+    let note = Command::Act { session, site, from: Party::System, device: "rest".into(), n: 0, cid: "n".into(), act };
+    desk.host.apply(note).unwrap();
+    desk.write(session, "Shall we send a new one?", None);
+    desk.send_next(session);
+    desk.receive(email(MIA, 2, &answering(1), "Yes, please"));
+    desk.write(session, "It is on its way.", None);
+    let [text, html] = bodies(&desk.send_next(session));
+    let quoted: Vec<&str> = text.lines().filter(|line| line.starts_with('>')).collect();
+    assert_eq!(quoted, ["> Yes, please", "> Shall we send a new one?", "> The lamp flickers"]);
+    assert_eq!(html.matches("<blockquote").count(), 3);
+    for (id, marker) in [(3, "> "), (4, "")] {
+        let echo: String = text.lines().flat_map(|line| [marker, line.trim_start_matches("> "), "\n"]).collect();
+        desk.receive(email(MIA, id, &answering(1), &format!("Thanks!\n\nOn 3 Nov, Shop <{MAILBOX}> wrote:\n{echo}")));
+        assert_eq!(desk.texts(session).last().unwrap(), "Thanks!");
+    }
+    desk.host.set_version(proto::version::Feature::OpenThreads.since());
+    desk.receive(email(MIA, 5, &format!("{WITH_NOA}{}", answering(1)), "Noa pays"));
+    desk.receive(email(MIA, 6, &format!("{WITH_NOA}{}", answering(1)), "Send her the invoice"));
+    desk.write(session, "Here it is.", None);
+    let [text, _] = bodies(&desk.send_next(session));
+    let quoted: Vec<&str> = text.lines().filter(|line| line.starts_with('>')).collect();
+    assert_eq!(quoted, ["> Send her the invoice", "> Noa pays"]);
+}
+
+#[test]
+fn quote_leaves_out_earlier_emails_beyond_its_size_limit() {
+    let desk = quoting_desk();
+    let thread = desk.receive(email(MIA, 1, "", &"first ".repeat(1_500)));
+    desk.receive(email(MIA, 2, &answering(1), &"second ".repeat(1_500)));
+    desk.receive(email(MIA, 3, &answering(2), "third"));
+    desk.write(thread, "Answer", None);
+    let [text, _] = bodies(&desk.send_next(thread));
+    assert_eq!(["first", "second", "third"].map(|word| text.contains(word)), [false, true, true]);
+}
+
+#[test]
 fn email_is_quoted_only_to_those_who_were_on_it_unless_the_author_chooses() {
     let desk = quoting_desk();
     let thread = desk.receive(email(MIA, 1, WITH_NOA, "My secret"));
@@ -393,4 +434,29 @@ fn waiting_and_failed_replies_go_to_the_users_new_address() {
         assert_eq!(desk.next_email(ticket).2, ["mia@new.example", NOA, BOSS]);
         assert!(desk.send_next(ticket).contains(text));
     }
+}
+
+#[test]
+fn subject_of_a_reply_does_not_rename_the_ticket() {
+    let desk = Desk::new();
+    let session = desk.receive(email(MIA, 1, "", "Hello"));
+    let to = vec![EmailAddress { address: MIA.into(), name: String::new() }];
+    let reply = Box::new(EmailSend {
+        from: Party::System,
+        device: "rest".into(),
+        parts: vec![EmailPart { cid: "boots".into(), text: "They fit".into(), attachments: vec![] }],
+        headers: EmailHeaders { to, subject: "Re: Boots".into(), ..EmailHeaders::default() },
+        reply_to: None,
+        html: None,
+        recipients: vec![],
+        pins: vec![],
+        customer_attributes: vec![],
+        is_released: false,
+        opening: Default::default(),
+    });
+    desk.host.apply(Command::SendEmail { session, site: desk.account.site, email: reply }).unwrap();
+    assert!(desk.send_next(session).contains("Boots"));
+    desk.host.apply(Command::Close { session, by: Party::System }).unwrap();
+    assert_eq!(desk.receive(email(MIA, 2, &answering(1), "One more thing")), session);
+    assert_eq!(desk.ticket_of(session).subject.as_deref(), Some("Topic 1"));
 }

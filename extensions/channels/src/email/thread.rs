@@ -11,6 +11,8 @@ const REFERENCES_MAX: usize = 10;
 const ID_BYTES_MAX: usize = 250;
 /// What mail clients put before the subject of a reply.
 const PREFIXES: [&str; 5] = ["re", "aw", "回复", "回覆", "答复"];
+/// What they put before the subject of a forward.
+const FORWARD_PREFIXES: [&str; 6] = ["fwd", "fw", "wg", "tr", "转发", "轉寄"];
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Thread {
@@ -53,9 +55,19 @@ pub(super) fn is_message_id(id: &str) -> bool {
     (1..=ID_BYTES_MAX).contains(&id.len()) && id.bytes().all(is_safe) && !id.contains("=?")
 }
 
-pub(super) fn without_prefixes(mut subject: &str) -> String {
+/// The subject without `Re:`.
+pub fn without_prefixes(subject: &str) -> String {
+    without(subject, &PREFIXES)
+}
+
+/// The subject of the email that a forward contains.
+pub(super) fn forwarded_subject(subject: &str) -> String {
+    without(subject, &[PREFIXES.as_slice(), FORWARD_PREFIXES.as_slice()].concat())
+}
+
+fn without(mut subject: &str, prefixes: &[&str]) -> String {
     while let Some((prefix, rest)) = subject.split_once([':', '：'])
-        && PREFIXES.iter().any(|known| prefix.trim().eq_ignore_ascii_case(known))
+        && prefixes.iter().any(|known| prefix.trim().eq_ignore_ascii_case(known))
     {
         subject = rest;
     }

@@ -27,6 +27,8 @@ mod gate_tests;
 mod identity_tests;
 #[path = "import_tests.rs"]
 mod import_tests;
+#[path = "mailboxes_tests.rs"]
+mod mailboxes_tests;
 #[path = "move_tests.rs"]
 mod move_tests;
 #[path = "open_tests.rs"]
@@ -242,7 +244,7 @@ fn node_that_loses_the_pin_follows_the_winner() {
     let choice = ready(slow.locate(&desk.host, MIA)).unwrap();
     let thread = desk.receive(email(MIA, 1, "", "First"));
     assert!(desk.receive(reply) == thread && choice.visitor.session != thread);
-    let (place, _) = ready(slow.pin(&desk.host, choice)).unwrap();
+    let (place, _) = ready(slow.pin(&desk.host, choice, None)).unwrap();
     assert!(place.visitor.session == thread && place.state.earlier.is_some());
 }
 

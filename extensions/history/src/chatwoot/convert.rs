@@ -48,18 +48,34 @@ pub fn label(label: &Value) -> Line {
     })
 }
 
+/// `None`: the reply is personal. Source of the fields: Chatwoot's `_canned_response.json.jbuilder`.
 /// # Errors
 /// A warning, if the reply would reach customers with a gap.
-pub fn canned(reply: &Value) -> Result<Line, String> {
+pub fn canned(reply: &Value) -> Result<Option<Line>, String> {
+    if reply["visibility"] == "personal" {
+        return Ok(None);
+    }
     let is_separator = |c: char| c.is_whitespace() || (c.is_ascii_punctuation() && !"-_.".contains(c));
     let shortcut = one_line(&text(&reply["short_code"]), LABEL_BYTES_MAX).replace(is_separator, "-");
+    if !items(&reply["files"]).is_empty() {
+        return Err(format!(
+            "the canned reply {shortcut} is left out: replace its files with links in Chatwoot, and run the command again"
+        ));
+    }
     match variables::convert(&markdown::convert(&text(&reply["content"]))) {
-        Ok(text) => Ok(Line::Canned(Canned { shortcut, text })),
+        Ok(text) => Ok(Some(Line::Canned(Canned { shortcut, text }))),
         Err(unknown) => Err(format!(
             "the canned reply {shortcut} is left out: replace {} in Chatwoot, and run the command again",
             one_line(&unknown.join(", "), HEADER_BYTES_MAX)
         )),
     }
+}
+
+/// The user who is assigned to a conversation. Bots and Captain assistants have IDs of their own, which overlap with
+/// those of users. Versions without `assignee_type` assign only users. Source: Chatwoot's `_conversation.json.jbuilder`.
+pub fn assignee(conversation: &Value) -> Option<&Value> {
+    let meta = &conversation["meta"];
+    meta.get("assignee").filter(|_| meta["assignee_type"].as_str().is_none_or(|kind| kind == "User"))
 }
 
 /// Also returns whether attributes were shortened. `None`: Chatwoot knows nothing about the contact.
@@ -77,7 +93,7 @@ pub fn customer(contact: &Value) -> Option<(Customer, bool)> {
         emails: Some(short(&contact["email"])).filter(|email| is_address(email)).into_iter().collect(),
         phones: Some(short(&contact["phone_number"])).filter(|phone| !phone.is_empty()).into_iter().collect(),
         attributes,
-        unverified: false,
+        ..Customer::default()
     };
     (!customer.details().is_empty()).then_some((customer, is_shortened))
 }
@@ -277,5 +293,25 @@ mod tests {
         assert_eq!(customer.attributes.keys().collect::<Vec<_>>(), ["chatwoot_name", "notes", "seats"]);
         assert!(is_shortened);
         assert_eq!(crate::check::customer(&customer), Ok(()));
+    }
+
+    #[test]
+    fn personal_replies_and_those_with_files_are_left_out() {
+        let reply = |visibility: &str, files: Value| {
+            canned(
+                &json!({ "short_code": "form", "content": "See the form", "visibility": visibility, "files": files }),
+            )
+        };
+        assert!(matches!(reply("shared", json!([])), Ok(Some(Line::Canned(_)))));
+        assert!(matches!(reply("personal", json!([])), Ok(None)));
+        assert!(reply("shared", json!([{ "filename": "form.pdf" }])).is_err_and(|warning| warning.contains("files")));
+    }
+
+    #[test]
+    fn only_a_user_counts_as_the_assignee() {
+        for (kind, expected) in [(json!("User"), true), (Value::Null, true), (json!("AgentBot"), false)] {
+            let conversation = json!({ "meta": { "assignee": { "id": 1 }, "assignee_type": kind } });
+            assert_eq!(assignee(&conversation).is_some(), expected, "{conversation}");
+        }
     }
 }

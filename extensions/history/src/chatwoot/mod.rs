@@ -115,7 +115,8 @@ impl Download<'_> {
             eprintln!("the canned reply {} links to an image that stays in Chatwoot", reply["short_code"]);
         }
         match convert::canned(reply) {
-            Ok(line) => self.out.write(&line)?,
+            Ok(Some(line)) => self.out.write(&line)?,
+            Ok(None) => eprintln!("the personal canned reply {} is left out", reply["short_code"]),
             Err(warning) => self.out.warn(&warning),
         }
         Ok(())
@@ -198,7 +199,9 @@ impl Download<'_> {
             self.out.warn(&format!("the attributes or labels of conversation {number} were shortened"));
         }
         conversation.customer = customer;
-        conversation.agent = self.agent(&one["meta"]["assignee"])?;
+        if let Some(user) = convert::assignee(one) {
+            conversation.agent = self.agent(user)?;
+        }
         conversation.mailbox =
             one["inbox_id"].as_u64().and_then(|id| self.inboxes.get(&id)).cloned().unwrap_or_default();
         self.out.write(&Line::Conversation(conversation))?;

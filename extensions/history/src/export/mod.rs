@@ -176,6 +176,7 @@ impl<'a> Exporter<'a> {
                 id: id.clone(),
                 customer: customer.id.clone(),
                 reply_to: reply_to(view, &customer),
+                mailbox: found["mailbox"].as_str().unwrap_or_default().to_owned(),
                 channel,
                 ..conversation
             }))?;
@@ -234,11 +235,19 @@ fn customer_of(found: &Value) -> Customer {
         user: text(&one["user"]),
         name: text(&one["name"]),
         attributes: attributes(&one["attributes"]),
+        blocked_until_ms: one["blocked_until_ms"].as_u64(),
         ..Customer::default()
     };
     customer.attributes.retain(|name, _| !DETAILS.contains(&name.as_str()));
     let is_unverified = |name: &str| items(&found["unverified"]).iter().any(|listed| *listed == name);
+    let addresses = |flag: &str| -> Vec<String> {
+        let flagged = items(&found["addresses"]).iter().filter(|listed| listed[flag] == true);
+        flagged.map(|listed| text(&listed["address"])).filter(|address| crate::check::is_address(address)).collect()
+    };
+    customer.unsubscribed = addresses("unsubscribed");
+    let linking = addresses("links");
     let has_verified = found["is_user"] == true
+        || !linking.is_empty()
         || ["email", "phone"].into_iter().any(|name| one[name].is_string() && !is_unverified(name));
     for (name, list) in [("email", &mut customer.emails), ("phone", &mut customer.phones)] {
         let Some(value) = one[name].as_str() else { continue };
@@ -255,6 +264,12 @@ fn customer_of(found: &Value) -> Customer {
             Some(IdentifierKind::Email) if crate::check::is_address(&value) => customer.emails.push(value),
             Some(IdentifierKind::Phone) => customer.phones.push(value),
             _ => _ = customer.attributes.insert(name, value),
+        }
+    }
+    // The customer's other sessions have addresses too.
+    for address in linking {
+        if !customer.emails.iter().any(|known| known.eq_ignore_ascii_case(&address)) {
+            customer.emails.push(address);
         }
     }
     customer.unverified = !(has_verified || (customer.emails.is_empty() && customer.phones.is_empty()));
@@ -333,6 +348,22 @@ mod tests {
         let expected =
             [["email", "mia@home.example"], ["email_2", "mia@work.example"], ["typed_email_2", "eve@home.example"]];
         assert_eq!(json!(details), json!(expected));
+    }
+
+    #[test]
+    fn merged_addresses_unsubscribes_and_the_block_are_exported() {
+        let details = json!({ "session": "1", "email": "mia@a.org", "blocked_until_ms": 9 });
+        let addresses = json!([
+            { "address": "Mia@a.org", "links": true },
+            { "address": "mia@b.org", "links": true },
+            { "address": "typed@c.org", "links": false, "unsubscribed": true },
+        ]);
+        let exported = json!(customer_of(&json!({ "details": details, "addresses": addresses })));
+        let emails = ["mia@a.org", "mia@b.org"];
+        assert_eq!(
+            exported,
+            json!({ "id": "1", "emails": emails, "unsubscribed": ["typed@c.org"], "blocked_until_ms": 9 })
+        );
     }
 
     #[test]

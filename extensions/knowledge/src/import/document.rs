@@ -7,11 +7,14 @@ use super::{Content, Result};
 use crate::Entry;
 use crate::markdown::to_plain;
 use regex::Regex;
+use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 /// The longest ordinary line that counts as a question because it ends with a question mark, in bytes.
 const UNMARKED_QUESTION_BYTES_MAX: usize = 300;
 const SUBTITLE_BYTES_MAX: usize = 150;
+/// Columns of a table in which empty cells are kept.
+const ALIGNED_COLUMNS_MAX: usize = 16;
 /// The level of a question that is not a heading. Any heading ends its answer.
 const NON_HEADING_LEVEL: usize = 7;
 
@@ -143,8 +146,15 @@ pub fn append(body: &mut String, part: &Part) {
             body.extend(["**", &text.replace("**", ""), "**\n"]);
         }
         Part::Table(table) => {
+            let columns: BTreeSet<usize> = table.rows.iter().flat_map(|row| &row.cells).map(|cell| cell.0).collect();
+            let columns: Vec<usize> = columns.into_iter().take(ALIGNED_COLUMNS_MAX).collect();
             for row in &table.rows {
-                let cells: Vec<_> = row.cells.iter().map(|cell| text::one_line(&cell.1)).collect();
+                let mut cells = Vec::new();
+                for (column, cell) in &row.cells {
+                    // An empty cell keeps its place, or the next value would seem to belong to its column.
+                    cells.resize(cells.len().max(columns.partition_point(|other| other < column)), String::new());
+                    cells.push(text::one_line(cell));
+                }
                 body.extend(["- ", &cells.join(" | "), "\n"]);
             }
             blank(body);
@@ -164,7 +174,7 @@ pub fn marked_question(line: &str) -> Option<&str> {
 }
 
 /// Returns the line without a marker such as `A:`, `**Answer:**` or `答：`.
-fn marked_answer(line: &str) -> Option<String> {
+pub fn marked_answer(line: &str) -> Option<String> {
     static MARKER: LazyLock<Regex> = LazyLock::new(|| {
         regex(
             r"^\s*(?:[-*] )?(\*\*)?(?:(?:(?i:a|ans|answer)|Ａ|答案?|回答|回[复覆]) ?[0-9]*(\*\*)? ?[:：]|A[0-9]*[.、] |【(?:A|答案?)】)(\*\*)?\s*",

@@ -8,12 +8,14 @@ mod products;
 use super::document::{self, Part, Parts};
 use super::table::{Merged, Row, Table};
 use super::text::{self, regex};
-use super::{Collector, Content, PIECE_BYTES_MAX, Result, check_length, json, links, too_long};
+use super::{Collector, Content, PIECE_BYTES_MAX, Result, check_length, json, links, lists, too_long, typed};
 use crate::markdown::to_plain;
 use clutter::{Clutter, LinkKind};
 use html5gum::{DefaultEmitter, StartTag, Token, Tokenizer};
 use page::Outline;
-use regex::Regex;
+use regex::{Captures, Regex};
+use std::borrow::Cow;
+use std::collections::HashSet;
 use std::sync::LazyLock;
 
 const BLOCKS: &str = "address article aside blockquote caption center dd details div dl fieldset figcaption figure footer \
@@ -32,12 +34,41 @@ pub fn has_tags(text: &str) -> bool {
 
 /// Converts an answer to Markdown if it contains HTML, as exports of help centers do. Other text stays as it is.
 pub fn to_answer(text: &str, out: &mut Collector) -> Result<String> {
-    let has_blocks = || ["</p>", "</li>", "</div>", "<br"].iter().any(|tag| text.contains(tag));
-    match has_tags(text) && !text.contains('`') {
-        true if has_blocks() => to_markdown(text, out),
-        true => convert(&text.replace('\n', "<br>"), Writer { is_markdown: true, ..Writer::default() }, out).map(join),
+    match is_html(text) {
+        true if has_blocks(text) => to_markdown(text, out),
+        true => {
+            let html = escape_placeholders(text).replace('\n', "<br>");
+            convert(&html, Writer { is_markdown: true, ..Writer::default() }, out).map(join)
+        }
         false => Ok(text.to_owned()),
     }
+}
+
+/// Like [`to_answer`], for a cell of a spreadsheet, whose author does not expect Markdown's escapes.
+pub fn cell_to_answer(cell: &str, out: &mut Collector) -> Result<String> {
+    if is_html(cell) && has_blocks(cell) { to_markdown(cell, out) } else { to_answer(&typed::escape(cell), out) }
+}
+
+fn is_html(text: &str) -> bool {
+    has_tags(text) && !text.contains('`')
+}
+
+fn has_blocks(text: &str) -> bool {
+    ["</p>", "</li>", "</div>", "<br"].iter().any(|tag| text.contains(tag))
+}
+
+/// Keeps `<your name>` and `a<b` in a text that has a few tags.
+fn escape_placeholders(text: &str) -> Cow<'_, str> {
+    const OTHERS: &str = "a b br dt em font i img li ol span strong table tbody td th thead tr u ul wbr";
+    static START: LazyLock<Regex> = LazyLock::new(|| regex("<([a-zA-Z][a-zA-Z0-9:]*)([^<>]*>)?"));
+    static END: LazyLock<Regex> = LazyLock::new(|| regex("</([a-zA-Z0-9:]+)"));
+    let closed: HashSet<String> = END.captures_iter(text).map(|found| found[1].to_ascii_lowercase()).collect();
+    START.replace_all(text, |found: &Captures<'_>| {
+        let name = found[1].to_ascii_lowercase();
+        let is_element = closed.contains(&name) || list_contains(BLOCKS, &name) || list_contains(OTHERS, &name);
+        let is_tag = found.get(2).is_some_and(|rest| is_element || rest.as_str().contains('='));
+        if is_tag { found[0].to_owned() } else { format!("&lt;{}", &found[0][1..]) }
+    })
 }
 
 /// Removes the HTML from a question or title, if it contains any.
@@ -96,6 +127,7 @@ fn convert(html: &str, mut writer: Writer, out: &mut Collector) -> Result<Parts>
     while !writer.tables.is_empty() {
         writer.end_table();
     }
+    lists::indent(&mut writer.parts);
     if !writer.is_page {
         return Ok(writer.parts);
     }
@@ -240,6 +272,12 @@ impl Writer {
                 out.count(0, 1, 0)?;
                 self.start_cell(span("rowspan"), span("colspan"));
             }
+            "ol" => {
+                self.open_block(name);
+                if let Some(Some(last)) = self.lists.last_mut() {
+                    *last = attribute("start").parse::<u16>().map_or(0, |start| start.saturating_sub(1).into());
+                }
+            }
             _ => self.open_block(name),
         }
         self.clutter.open(name, |key| attribute(key).into_owned(), self.parts.len());
@@ -256,12 +294,14 @@ impl Writer {
             }
             "li" => {
                 self.end_line();
+                // `lists::indent` corrects the width.
+                let indentation = "  ".repeat(self.lists.len().saturating_sub(1));
                 self.marker = match self.lists.last_mut() {
                     Some(Some(number)) => {
                         *number += 1;
-                        format!("{number}. ")
+                        format!("{indentation}{number}. ")
                     }
-                    _ => "- ".into(),
+                    _ => format!("{indentation}- "),
                 };
             }
             "pre" if !self.is_preformatted => {
@@ -404,6 +444,9 @@ impl Writer {
             self.close_styles(0);
             // A link covers one line, so that an unclosed one cannot repeat its address without limit.
             self.styles.retain(|style| !matches!(style, Style::Link(_)));
+            if !self.is_markdown && self.line.starts_with('#') && self.line.trim_start_matches('#').starts_with(' ') {
+                self.line.insert(0, '\\');
+            }
             // Two adjacent bold elements form one.
             let line = std::mem::take(&mut self.marker) + &std::mem::take(&mut self.line).replace("****", "");
             self.clutter.end_line(self.parts.len());

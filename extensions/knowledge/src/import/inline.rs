@@ -36,8 +36,8 @@ pub fn definition(line: &str) -> Option<(String, String)> {
     (link.dest.contains('/') || is_safe_url(&link.dest)).then(|| (label.to_lowercase(), link.dest.to_string()))
 }
 
-/// Converts images, link titles, references, relative links, italics, `__bold__` and simple HTML. Code spans and
-/// uploaded images stay as they are.
+/// Converts images, link titles, references, relative links, italics, `__bold__`, entities and simple HTML. Code
+/// spans and uploaded images stay as they are.
 pub fn simplify(line: &str, definitions: &Definitions, out: &mut Collector) -> Result<String> {
     convert(line, None, definitions, out)
 }
@@ -60,7 +60,7 @@ fn convert(
     out: &mut Collector,
 ) -> Result<String> {
     static END_TAG: LazyLock<Regex> = LazyLock::new(|| regex("</([a-zA-Z]+)>"));
-    if !line.contains(['[', '<', '*', '_']) {
+    if !line.contains(['[', '<', '*', '_', '&']) {
         return Ok(line.to_owned());
     }
     let source = [PREFIX, line].concat();
@@ -75,6 +75,7 @@ fn convert(
         links: Vec::new(),
         closed: END_TAG.captures_iter(line).map(|found| found[1].to_ascii_lowercase()).collect(),
         is_html: !line.contains('`') && html::has_tags(&line.replace("<br", "")),
+        has_entity: false,
         removed_images,
     };
     let mut has_code = false;
@@ -85,7 +86,7 @@ fn convert(
         writer.write(event, range, out);
     }
     writer.replace(source.len()..source.len(), "");
-    if has_code { Ok(writer.text) } else { html::to_answer(&writer.text, out) }
+    if has_code || writer.has_entity { Ok(writer.text) } else { html::to_answer(&writer.text, out) }
 }
 
 struct Writer<'a> {
@@ -101,6 +102,8 @@ struct Writer<'a> {
     closed: HashSet<String>,
     /// Whether [`html::to_answer`] converts the line's tags afterwards.
     is_html: bool,
+    /// Whether an entity was decoded, so that a `<` in the text may not be a tag.
+    has_entity: bool,
     /// In a heading, images are left out, and their descriptions go here.
     removed_images: Option<&'a mut Vec<String>>,
 }
@@ -135,6 +138,13 @@ impl Writer<'_> {
             Event::End(TagEnd::Emphasis) if self.is_whole_words(&range) => self.replace(end - 1..end, ""),
             Event::Start(Tag::Strong) if self.is_bold(&range) => self.replace(start..start + 2, "**"),
             Event::End(TagEnd::Strong) if self.is_bold(&range) => self.replace(end - 2..end, "**"),
+            Event::Text(text)
+                if !self.is_html && self.source[start..].starts_with('&') && *text != self.source[start..end] =>
+            {
+                self.has_entity = true;
+                let escape = if text.starts_with(['\\', '`', '*', '[', ']', '#']) { "\\" } else { "" };
+                self.replace(range, &format!("{escape}{}", &*text));
+            }
             Event::InlineHtml(tag) if matches!(&*tag, "<br>" | "<br/>" | "<br />") => self.replace(range, "\n"),
             Event::InlineHtml(tag) => self.write_tag(&tag, range, out),
             _ => {}

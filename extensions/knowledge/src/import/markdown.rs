@@ -2,15 +2,14 @@
 //! Blocks are found line by line, because many FAQs are plain text that only resembles Markdown.
 //! Invariant: white space at the end of a line changes nothing.
 
+mod code;
 mod comments;
-mod lists;
 
 use super::document::{Part, Parts, marked_question};
 use super::inline::{self, Definitions};
 use super::table::{Row, Table};
 use super::text::{one_line, quote, regex};
-use super::{Collector, Result, check_length, html};
-use crate::markdown::is_fence;
+use super::{Collector, Result, check_length, html, lists};
 use regex::Regex;
 use std::sync::LazyLock;
 
@@ -50,19 +49,12 @@ pub fn parts(text: &str, out: &mut Collector) -> Result<Parts> {
     while let Some((number, line)) = lines.next() {
         let trimmed = line.trim();
         out.count(usize::from(!trimmed.is_empty()), 0, 0)?;
+        let is_indented_code = code::starts_indented(&parts, line);
         let mut push = |part| parts.push((number, part));
-        if is_any_fence(line) {
-            push(Part::Code("```".into()));
-            warn_of_fence_text(number, line, out);
-            for (number, line) in lines.by_ref() {
-                if is_any_fence(line) {
-                    warn_of_fence_text(number, line, out);
-                    break;
-                }
-                out.count(1, 0, 0)?;
-                push(Part::Code(line.into()));
-            }
-            push(Part::Code("```".into()));
+        if code::fence(line).is_some() {
+            parts.extend(code::read_fenced(number, line, lines.by_ref(), out)?);
+        } else if is_indented_code {
+            parts.extend(code::read_indented(number, line, &mut lines, out)?);
         } else if trimmed.is_empty() || ['-', '*', '_', '='].iter().any(|mark| is_rule(trimmed, *mark)) {
             if !matches!(parts.last(), Some((_, Part::Blank))) {
                 parts.push((number, Part::Blank));
@@ -80,6 +72,8 @@ pub fn parts(text: &str, out: &mut Collector) -> Result<Parts> {
         } else if let Some(found) = SUMMARY.captures(trimmed) {
             push(Part::Question(html::to_markdown(&found[1], out)?));
             push(Part::Line(simplify(&found[2], out)?));
+        } else if let Some(title) = callout(trimmed) {
+            push(Part::Line(title));
         } else if is_details_boundary(trimmed) {
             push(Part::End);
         } else if let Some((level, title, used)) = html_heading(trimmed, lines.clone().map(|(_, next)| next)) {
@@ -102,6 +96,9 @@ pub fn parts(text: &str, out: &mut Collector) -> Result<Parts> {
             while let Some((_, next)) = lines.next_if(|(_, next)| is_wrapped(last, next.trim())) {
                 last = next.trim();
                 text.extend([" ", last]);
+            }
+            if has_break(&text) && lines.peek().is_some_and(|(_, next)| !next.is_empty()) {
+                text.pop();
             }
             check_length(&text, format_args!("the paragraph in line {number}"))?;
             parts.push((number, Part::Line([indentation, &simplify(&text, out)?].concat())));
@@ -149,21 +146,27 @@ fn is_layout(line: &str) -> bool {
 
 /// Whether an editor wrapped a sentence here. Answers keep line breaks, so such lines must be joined.
 fn is_wrapped(line: &str, next: &str) -> bool {
-    let is_open = |c: char| c.is_ascii() && !".?!:|>".contains(c);
+    let is_open = |c: char| c.is_ascii() && !".?!:|>\\".contains(c);
     let is_word = |word: &str| word.starts_with(char::is_lowercase) && !word.contains([':', '|', ')', '/']);
     line.len() >= WRAPPED_BYTES_MIN && line.ends_with(is_open) && next.split(' ').next().is_some_and(is_word)
 }
 
-fn is_any_fence(line: &str) -> bool {
-    is_fence(line) || line.starts_with("~~~") && !line.trim_start_matches('~').contains('~') && line.len() < 20
+/// Reads the start of a callout, such as `> [!WARNING]` or `:::tip Title`, as a bold line. Its end is an empty line.
+fn callout(line: &str) -> Option<String> {
+    static MARK: LazyLock<Regex> = LazyLock::new(|| {
+        regex(r"^(?:> ?\[!([A-Za-z]+)\]|:{3,} ?(note|tip|info|warning|caution|danger|important)\b|:{3,}$)(.*)")
+    });
+    let found = MARK.captures(line)?;
+    let Some(kind) = found.get(1).or(found.get(2)) else { return Some(String::new()) };
+    let (initial, rest) = kind.as_str().split_at(1);
+    let title = found[3].trim_matches([' ', '[', ']']);
+    let separator = if title.is_empty() { "" } else { ": " };
+    Some(format!("**{}{}{separator}{title}**", initial.to_uppercase(), rest.to_lowercase()))
 }
 
-/// Only the name of a language may follow a fence without a warning.
-fn warn_of_fence_text(number: usize, fence: &str, out: &mut Collector) {
-    let text = fence.trim_start().trim_start_matches(['`', '~']).trim_start();
-    if !text.chars().all(|c| c.is_ascii_graphic()) {
-        out.warn(&format!("line {number}"), format_args!("skipped {}, which follows a code fence", quote(text)));
-    }
+/// Whether the line ends with the backslash that makes a line break.
+fn has_break(line: &str) -> bool {
+    (line.len() - line.trim_end_matches('\\').len()) % 2 == 1
 }
 
 /// Returns the number of lines of the front matter. Text between two rules can look the same, so it gets a warning.

@@ -226,7 +226,7 @@ impl Table {
     }
 
     fn answer(&self, row: &Row, column: usize, cell: &str, out: &mut Collector) -> Result<String> {
-        let mut answer = if self.is_markdown { cell.to_owned() } else { html::to_answer(cell, out)? };
+        let mut answer = if self.is_markdown { cell.to_owned() } else { html::cell_to_answer(cell, out)? };
         if let Some((_, url)) = row.links.iter().find(|(at, _)| *at == column)
             && !answer.contains(url.trim_start_matches("mailto:").trim_end_matches('/'))
         {

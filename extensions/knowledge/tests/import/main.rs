@@ -5,10 +5,12 @@
 mod crawling;
 mod documents;
 mod json;
+mod mdx;
 mod mutations;
 mod office;
 mod pages;
 mod pdf_layouts;
+mod published;
 mod tables;
 mod workbooks;
 

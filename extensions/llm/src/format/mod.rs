@@ -19,6 +19,8 @@ pub(crate) enum Update {
     Replace(String),
     ConversationId(String),
     Tokens(u64),
+    /// The number of tokens that the model read.
+    PromptTokens(u64),
     /// The text is complete. Token usage can still follow.
     Stop,
     /// The model reached its token limit.

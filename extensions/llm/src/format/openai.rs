@@ -40,6 +40,10 @@ pub(super) fn decode(event: &Event, data: &Value) -> Vec<Update> {
         return vec![Update::Failed(Error::reported(&event.data))];
     }
     let mut updates = Vec::from_iter(data["usage"]["total_tokens"].as_u64().map(Update::Tokens));
+    let prompt_tokens = data["usage"]["prompt_tokens"].as_u64();
+    // A count that is below the cached tokens leaves them out.
+    let cached_tokens = data["usage"]["prompt_tokens_details"]["cached_tokens"].as_u64();
+    updates.extend(prompt_tokens.filter(|_| prompt_tokens >= cached_tokens).map(Update::PromptTokens));
     let choice = &data["choices"][0];
     if choice.is_null() {
         return updates;

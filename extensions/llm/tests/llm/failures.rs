@@ -1,10 +1,10 @@
 //! Each way in which a call fails.
 
 use llm::testing::{self, answer_json};
-use llm::{Error, Format, status_error};
+use llm::{Call, Error, Format, Question, Source, status_error};
 use serde_json::json;
 
-use crate::{FORMATS, call, prose, read, read_body, read_output, stream};
+use crate::{FORMATS, call, endpoint, prose, question, read, read_body, read_output, stream};
 
 const START: &str = r#"{"action":"answer","sources":["S1"],"upset":false,"text":""#;
 
@@ -178,4 +178,21 @@ fn service_message_hides_the_key() {
     assert_eq!(llm::service_message(body, "Bearer sk-12345678").unwrap(), "Bad key [hidden] or [hidden] or [hidden]");
     assert_eq!(llm::service_message(br#"{"msg":"No bot"}"#, "").unwrap(), "No bot");
     assert_eq!(llm::service_message(b"<html>", ""), None);
+}
+
+#[test]
+fn prompt_that_the_service_has_cut_counts_as_a_full_context() {
+    let text = prose(12 << 10);
+    let sources = vec![Source::new("Returns", text.as_str()), Source::new("Shipping", text.as_str())];
+    let question = Question { sources, ..question() };
+    let result = |output: &str, prompt_tokens: u64| {
+        let stop = json!({"choices": [{"delta": {"content": output}, "finish_reason": "stop"}]});
+        let usage = json!({"choices": [], "usage": {"prompt_tokens": prompt_tokens}});
+        let body = format!("data: {stop}\n\ndata: {usage}\n\ndata: [DONE]\n\n");
+        read_body(|| Call::answer(&endpoint(Format::Openai), &question).unwrap().1, body.as_bytes()).1.map(drop)
+    };
+    let answer = answer_json("answer", &["S1"], "Yes");
+    assert_eq!(result(&answer, 2_050), Err(Error::ContextFull));
+    assert_eq!(result("", 2_050), Err(Error::ContextFull), "the cut explains an unusable reply");
+    assert_eq!([7_000, 1].map(|tokens| result(&answer, tokens)), [Ok(()), Ok(())]);
 }

@@ -11,6 +11,7 @@ use node_helpdesk::names::known_agent;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::auth::credentials::Permit;
+use node_services::http::changes;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_sockets::calls::meta::{catch_up, propose, read_meta};
@@ -220,6 +221,8 @@ async fn set_role(app: Data<App>, agent: Path<String>, body: Json<RoleBody>) -> 
     let agent = known_agent(&app, &agent)?;
     let role = body.role;
     revoke_link_before(&app, agent, &AccountChange::Role(role.into())).await?;
+    let before = read_meta(&app, |state| state.agents.get(&agent).map(|row| RoleBody { role: row.role.into() }))?;
     propose(&app, MetaCommand::SetAgentRole { agent, role: role.into() }).await?;
+    changes::record(&before, &RoleBody { role });
     Ok(Json(RoleBody { role }))
 }

@@ -7,6 +7,7 @@ use node_base::http::problem::Problem;
 use node_base::settings::{Kind, LOG_FILTER, Setting, all_settings, find_setting};
 use node_services::app::App;
 use node_services::auth::credentials::Permit;
+use node_services::http::changes;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_sockets::calls::meta::{propose, read_meta};
@@ -113,14 +114,22 @@ async fn set(app: Data<App>, name: Path<String>, body: Json<SettingBody>) -> Ans
     let setting = find_setting(&name)?;
     let value = body.into_inner().value;
     setting.check(&value)?;
+    record_change(&app, setting, Some(&value))?;
     propose(&app, MetaCommand::SetSetting { name: setting.name.into(), value: Some(value.clone()) }).await?;
     Ok(Json(view(setting, Some(value))))
 }
 
 async fn unset(app: Data<App>, name: Path<String>) -> Result<HttpResponse, Problem> {
     let setting = find_setting(&name)?;
+    record_change(&app, setting, None)?;
     propose(&app, MetaCommand::SetSetting { name: setting.name.into(), value: None }).await?;
     Ok(HttpResponse::NoContent().finish())
+}
+
+fn record_change(app: &App, setting: &Setting, value: Option<&str>) -> Result<(), Problem> {
+    let before = read_meta(app, |state| serde_json::json!({ "setting": state.setting(setting.name) }))?;
+    changes::record(&before, &serde_json::json!({ "setting": value }));
+    Ok(())
 }
 
 /// Sends all settings at once, and again after each change, as server-sent events.

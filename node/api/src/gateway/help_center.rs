@@ -159,7 +159,16 @@ async fn page(
     };
     let root = "../".repeat(request.path().matches('/').count().saturating_sub(1));
     let style = style_sheet(site.appearance.color.as_deref());
-    let (status, html) = match site.pages(&request, &root, &style).render(view) {
+    let pages = site.pages(&request, &root, &style);
+    if let Some(url) = pages.redirect(view) {
+        // The title can be used again, so browsers must not remember the redirect.
+        let mut response = HttpResponse::MovedPermanently();
+        return Ok(response
+            .insert_header((header::LOCATION, url))
+            .insert_header((header::CACHE_CONTROL, "no-cache"))
+            .finish());
+    }
+    let (status, html) = match pages.render(view) {
         Ok(html) => (StatusCode::OK, html),
         Err(html) => (StatusCode::NOT_FOUND, html),
     };

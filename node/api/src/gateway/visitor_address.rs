@@ -41,9 +41,9 @@ impl VisitorAddress {
         };
         // These are the addresses that `CustomerChange::Form` replaces.
         let can_change = match claim.basis {
-            Basis::Typed | Basis::Confirmed => true,
+            Basis::Typed | Basis::Confirmed | Basis::Sender(_) => true,
             Basis::Unrecorded => is_anonymous,
-            Basis::Agent | Basis::Site { .. } | Basis::Sender(_) => false,
+            Basis::Agent | Basis::Site { .. } => false,
         };
         let is_users = !is_anonymous && matches!(claim.basis, Basis::Site { .. });
         let is_shown = is_users || typed.is_some_and(|typed| claim.is_address(typed));
@@ -70,6 +70,7 @@ mod tests {
         assert_eq!(VisitorAddress::of(&[], false, None), VisitorAddress { email: None, can_change: true });
         assert_eq!(permissions(Basis::Typed, true, ADA), (true, true));
         assert_eq!(permissions(Basis::Confirmed, false, ADA), (true, true));
+        assert_eq!(permissions(Basis::Sender(Default::default()), true, ADA), (true, true));
         assert_eq!(permissions(Basis::Agent, true, ADA), (true, false));
         assert_eq!(permissions(Basis::Site { is_verified: false }, false, "other@example.org"), (true, false));
     }

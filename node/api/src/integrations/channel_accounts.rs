@@ -21,6 +21,7 @@ use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::extensions::NodeHost;
+use node_services::http::changes;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_services::http::updates::{ConnectorSnapshot, retry_on_conflict};
@@ -178,7 +179,8 @@ pub struct ChannelAccounts {
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ChannelTestBody {
-    /// The public URL of Everdesk. For Telegram, the test registers the callback under this URL.
+    /// The public URL of Everdesk. A mailbox needs none. For Telegram, the test registers the callback under this URL.
+    #[serde(default)]
     #[schema(max_length = 1024, example = "https://chat.example.com")]
     public_url: String,
     /// For Telegram, the saved token. Required if the bot has a webhook with another URL.
@@ -311,11 +313,17 @@ async fn try_set(
         let (key, secret) = (key_of(site, &account.name), Some(super::encode_secrets(&account.secrets)));
         snapshot.put(app, key, settings, secret).await?;
     }
-    let is_same_app = old.is_some_and(|old| old.platform.app_id(&old) == account.platform.app_id(&account));
+    let is_same_app = old.as_ref().is_some_and(|old| old.platform.app_id(old) == account.platform.app_id(&account));
     let (all, error) = (format!("{}/", account.name), format!("{}/error", account.name));
     let is_outdated = |item: &str| item == error || !is_same_app && item.starts_with(&all);
     remove_where(app, site, ItemKind::ChannelState, is_outdated).await?;
-    Ok(Json(view(app, &account, &Statuses::read(app, site).await?)?))
+    let statuses = Statuses::read(app, site).await?;
+    let saved = view(app, &account, &statuses)?;
+    changes::record(&old.map(|old| view(app, &old, &statuses)).transpose()?, &saved);
+    if has_credentials {
+        changes::record_without_values("credentials");
+    }
+    Ok(Json(saved))
 }
 
 /// Succeeds even if there is no such account. Its conversations stay.
@@ -350,6 +358,9 @@ async fn test(
             let checks = checks.map_err(|error| Problem::unavailable(error.detail))?;
             let sender_test = if body.test_sender { Some(sender_test::start(&app, &account).await?) } else { None };
             ChannelTest { sender_test, ..ChannelTest::of_mailbox(checks, body.send_email) }
+        }
+        _ if body.public_url.trim().is_empty() => {
+            return Err(Problem::refused("public_url: enter the public URL of Everdesk"));
         }
         _ => {
             let client = account.client(&host);

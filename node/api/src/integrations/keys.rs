@@ -2,21 +2,24 @@
 //! Invariant: a key is shown once. The meta group stores only its hash.
 
 use actix_web::HttpResponse;
-use actix_web::web::{Data, Json, Path};
+use actix_web::web::{Data, Json, Path, ReqData};
 use cluster::meta::ApiKeyRow;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_base::util::secrets;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
-use node_services::auth::access::{Access, SCOPES, Scope};
+use node_services::auth::access::{Access, Caller, SCOPES, Scope, Who};
 use node_services::auth::caller::KEY_PREFIX;
 use node_services::auth::credentials::expires_ms;
+use node_services::http::changes;
 use node_services::http::extractors::Answer;
 use node_services::http::openapi::words;
 use node_services::http::route::Route;
 use node_sockets::calls::meta::{propose, read_meta};
+use proto::ids::AgentId;
 use proto::log::command::{AgentRole, MetaCommand};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa::openapi::{RefOr, Schema};
@@ -59,7 +62,11 @@ fn stored_scopes(mut scopes: Vec<String>) -> Vec<String> {
 
 /// The stored scopes of a key, as the API shows them.
 pub fn display_scopes(scopes: &[String]) -> Vec<String> {
-    scopes.iter().filter(|scope| *scope != NO_PASSWORDS).cloned().collect()
+    scopes
+        .iter()
+        .filter(|scope| *scope != NO_PASSWORDS && !scope.starts_with(ApiKeyRow::CREATOR_PREFIX))
+        .cloned()
+        .collect()
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -96,6 +103,9 @@ pub struct KeyView {
     pub scopes: Vec<String>,
     /// When the key was created, in milliseconds since 1970.
     pub created_ms: u64,
+    /// The agent who created the key. Removing them revokes it. Null for a key from release 0.5.0 or earlier.
+    #[schema(value_type = Option<String>, example = "a17")]
+    pub created_by: Option<AgentId>,
     pub expires_ms: Option<u64>,
     pub expired: bool,
 }
@@ -111,7 +121,8 @@ pub struct KeyPath {
     name: String,
 }
 
-async fn create(app: Data<App>, Tenant(site): Tenant, body: Json<NewKey>) -> Result<HttpResponse, Problem> {
+async fn create(app: Data<App>, caller: ReqData<Caller>, body: Json<NewKey>) -> Result<HttpResponse, Problem> {
+    let site = caller.site;
     let NewKey { name, mut scopes, expires_in_s } = body.into_inner();
     let expires_ms = expires_ms(expires_in_s)?;
     scopes.sort_unstable();
@@ -121,7 +132,13 @@ async fn create(app: Data<App>, Tenant(site): Tenant, body: Json<NewKey>) -> Res
         let known: Vec<&str> = SCOPES.iter().map(|(_, name)| *name).collect();
         return Err(Problem::refused(format!("scopes: must be one or more of {}", known.join(", "))));
     }
-    let scopes = stored_scopes(scopes);
+    changes::record(&(), &serde_json::json!({ "api_key": name, "scopes": scopes, "expires_in_s": expires_in_s }));
+    let mut scopes = stored_scopes(scopes);
+    if let Who::Agent { agent, .. } = caller.who
+        && app.cluster.has(Feature::KeyCreators)
+    {
+        scopes.push(format!("{}{agent}", ApiKeyRow::CREATOR_PREFIX));
+    }
     let secret = secrets::mint_plain_token("key").map_err(|_| Problem::fault("failed to generate random bytes"))?;
     assert!(secret.expose().starts_with(KEY_PREFIX));
     let command = MetaCommand::CreateApiKey { key: secret.hash(), site, name: name.clone(), scopes, expires_ms };
@@ -136,6 +153,7 @@ async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Keys> {
             name: row.name.clone(),
             scopes: display_scopes(&row.scopes),
             created_ms: row.created_ms,
+            created_by: row.creator(),
             expires_ms: row.expires_ms,
             expired: row.expires_ms.is_some_and(|expires_ms| expires_ms <= now_ms),
         };

@@ -17,6 +17,7 @@ use node_services::app::App;
 use node_services::appearance::check_unchanged;
 use node_services::audit;
 use node_services::auth::access::{Access, Caller, Scope};
+use node_services::http::changes;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_services::http::updates::{SiteRevision, retry_on_conflict};
@@ -226,6 +227,7 @@ async fn try_set(
     {
         rules.since_ms = now_ms();
     }
+    changes::record(&audited(&before, &mailbox_before), &audited(&rules, mailbox.as_ref().unwrap_or(&mailbox_before)));
     let offline_before = mailer::offline_sites(app);
     revision.put(app, vec![SiteChange::Email { rules }]).await?;
     Box::pin(mailer::publish_offline_sites(app, &offline_before)).await;
@@ -236,6 +238,20 @@ async fn try_set(
         approve_base_url(app, caller).await?;
     }
     to_response(app, site)
+}
+
+/// The settings that the audit log compares.
+fn audited(rules: &EmailRules, mailbox: &str) -> serde_json::Value {
+    serde_json::json!({
+        "on": rules.on,
+        "missed_after_s": rules.missed_after_s,
+        "forms_to": rules.forms_to,
+        "form_after_s": rules.form_after_s,
+        "sender": rules.sender,
+        "base_url": rules.base_url,
+        "language": if matches!(rules.language, EmailLanguage::Chinese) { "zh" } else { "en" },
+        "mailbox": mailbox,
+    })
 }
 
 /// Returns why the settings are invalid, or `None` if they are valid.

@@ -10,11 +10,11 @@ use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_sockets::calls::sessions::{parse_session_id, read_site_session};
-use node_sockets::calls::shards::{call_session, call_shard};
+use node_sockets::calls::shards::{call_shard, done};
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::{AgentRole, Command};
+use proto::log::command::{AgentRole, Command, Target};
 use proto::model::email::{Email, EmailChange, EmailKind, EmailRules, EmailStage};
-use proto::peer::{ShardCall, ShardReply};
+use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -140,16 +140,20 @@ async fn change_email(
     read_site_session(app, site, &path.session).await?;
     let session = parse_session_id(&path.session)?;
     let change = change(session, path.number);
-    call_session(app, session, ShardCall::Propose(Command::Email { change })).await?;
-    Ok(HttpResponse::NoContent().finish())
+    let shard = app.cluster.router.shard_of(Target::Session(session));
+    match call_shard(app, shard, ShardCall::Propose(Command::Email { change })).await {
+        ShardReply::Refused(Refused::UnknownSession) => Err(Problem::not_found("no such email")),
+        ShardReply::Refused(Refused::Changed) => {
+            Err(Problem::conflict("the email is waiting to be sent: only a failed one can be retried or discarded"))
+        }
+        reply => done(reply).map(|_| HttpResponse::NoContent().finish()),
+    }
 }
 
-/// Succeeds even if there is no such undeliverable email.
 async fn retry(app: Data<App>, Tenant(site): Tenant, path: Path<EmailPath>) -> Result<HttpResponse, Problem> {
     change_email(&app, site, &path, |session, number| EmailChange::Retry { session, number }).await
 }
 
-/// Succeeds even if there is no such email.
 async fn forget(app: Data<App>, Tenant(site): Tenant, path: Path<EmailPath>) -> Result<HttpResponse, Problem> {
     change_email(&app, site, &path, |session, number| EmailChange::Discard { session, number }).await
 }

@@ -1,8 +1,8 @@
 //! The routes for agents' accounts: passwords, logins, suspension and removal. The meta group checks permissions when
 //! it applies a change.
-//! Invariant: nobody learns or chooses the password of an agent whose role is not below their own.
+//! Invariant: nobody learns or chooses the password of an agent who has joined, unless their role is higher.
 
-use super::agents::CreatedAgent;
+use super::agents::{AgentView, CreatedAgent};
 use super::change_notice::ChangeNotice;
 use super::password_links;
 use super::people::{AgentPath, higher_role_error};
@@ -12,6 +12,7 @@ use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
 use cluster::meta::MetaState;
 use node_base::http::problem::Problem;
+use node_base::roles::Role;
 use node_base::sign_in::Login;
 use node_base::util::secrets;
 use node_channels::mailer::Changed;
@@ -21,6 +22,7 @@ use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::auth::credentials::Credential;
 use node_services::auth::login_limit::{Account, Queue};
+use node_services::http::changes;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_services::passwords::{self, busy};
@@ -34,6 +36,7 @@ use proto::log::command::{AccountChange, AgentRole, ChangedBy, Command, MetaComm
 use proto::model::agent::{AgentChange, login_name};
 use proto::peer::MetaReply;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use std::time::{Duration, Instant};
 use utoipa::ToSchema;
 
@@ -128,13 +131,19 @@ pub async fn change(app: &App, agent: AgentId, by: ChangedBy, change: AccountCha
     };
     // Without an owner, nobody on the site could appoint a new one.
     if may_lose_ownership && read_meta(app, |state| is_last_owner(state, agent))? {
-        return Err(Problem::refused("the site must have an owner: make someone else an owner first"));
+        return Err(Problem::refused("the site must have an owner: make someone who has joined an owner first"));
     }
     if read_meta(app, |state| state.demotes_peer(agent, by, &change))? {
         return Err(Problem::new(StatusCode::FORBIDDEN, "you can demote only someone with a lower role than yours"));
     }
     password_links::revoke_before(app, agent, &change).await?;
-    propose(app, MetaCommand::ChangeAccount { agent, by, change }).await.map(drop)
+    let access = |state: &MetaState| {
+        AgentView::of(state, agent).map(|view| json!({ "role": view.role, "suspended": view.suspended }))
+    };
+    let before = read_meta(app, access)?;
+    propose(app, MetaCommand::ChangeAccount { agent, by, change }).await?;
+    changes::record(&before, &read_meta(app, access)?);
+    Ok(())
 }
 
 pub(super) fn check_not_removed(app: &App, agent: AgentId) -> Result<(), Problem> {
@@ -144,7 +153,9 @@ pub(super) fn check_not_removed(app: &App, agent: AgentId) -> Result<(), Problem
 fn is_last_owner(state: &MetaState, agent: AgentId) -> bool {
     let owner = |agent| state.active_agent(agent).filter(|row| row.role == AgentRole::Owner);
     let Some(site) = owner(agent).map(|row| row.site) else { return false };
-    !state.agents_of(site).any(|other| other != agent && owner(other).is_some())
+    // An invited owner may never join.
+    let can_replace = |other| owner(other).is_some() && (!state.is_invited(other) || state.is_invited(agent));
+    !state.agents_of(site).any(|other| other != agent && can_replace(other))
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -342,7 +353,7 @@ async fn remove(app: Data<App>, caller: ReqData<Caller>, path: Path<AgentPath>) 
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Removes an agent, with their display name, picture, email address, and personal canned replies and views.
+/// Removes an agent, with their display name, picture, email address, API keys, and personal canned replies and views.
 /// # Errors
 /// The caller may not do this.
 pub async fn remove_agent(app: &App, agent: AgentId, by: ChangedBy) -> Result<(), Problem> {
@@ -389,7 +400,10 @@ pub async fn add(
     };
     let by = changed_by(caller);
     match propose(app, MetaCommand::CreateAgent { site: caller.site, name, password, role, by }).await? {
-        MetaReply::Agent { agent } => Ok(Json(CreatedAgent { agent })),
+        MetaReply::Agent { agent } => {
+            changes::record(&(), &json!({ "agent": agent, "role": Role::from(role) }));
+            Ok(Json(CreatedAgent { agent }))
+        }
         _ => Err(unexpected()),
     }
 }

@@ -9,6 +9,7 @@ use node_base::http::problem::Problem;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope, Who};
+use node_services::http::changes::record;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_services::http::updates::{SiteRevision, retry_on_conflict};
@@ -233,10 +234,13 @@ pub async fn set(
 ) -> Answer<SettingsView> {
     retry_on_conflict(|| async {
         let revision = SiteRevision::read(&app, tenant.0).await?;
-        revision.put(&app, changes(&app, &caller, body.0.clone())?).await
+        let before = read_meta(&app, |state| view(state, tenant.0))?;
+        revision.put(&app, changes(&app, &caller, body.0.clone())?).await?;
+        let after = read_meta(&app, |state| view(state, tenant.0))?;
+        record(&before, &after);
+        Ok(Json(after))
     })
-    .await?;
-    show(app, tenant).await
+    .await
 }
 
 /// The changes that a request makes to the caller's site.

@@ -44,6 +44,9 @@ pub struct BackupLocation {
     /// Holds the next write, which waits here twice: to show that it has started, and then to continue.
     #[cfg(test)]
     pub(crate) gate: Arc<parking_lot::Mutex<Option<Arc<tokio::sync::Barrier>>>>,
+    /// Simulates a volume without a free block, which can still create empty files.
+    #[cfg(test)]
+    pub(crate) is_full: bool,
 }
 
 impl BackupLocation {
@@ -72,6 +75,8 @@ impl BackupLocation {
             text: text.to_owned(),
             #[cfg(test)]
             gate: Arc::default(),
+            #[cfg(test)]
+            is_full: false,
         })
     }
 
@@ -88,6 +93,9 @@ impl BackupLocation {
         isolation::check().map_err(|why| BackupError::Busy(why.into()))?;
         #[cfg(test)]
         {
+            if self.is_full && !bytes.is_empty() {
+                return Err(self.failed("write", path, from_io_error(std::io::ErrorKind::StorageFull.into())));
+            }
             let gate = self.gate.lock().take();
             if let Some(gate) = gate {
                 gate.wait().await;

@@ -152,14 +152,14 @@ async fn delete_unneeded(place: &BackupLocation, folder: &str, needed: &HashSet<
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
     use crate::backup::chunk::Chunk;
     use crate::backup::manifest::{ChunkRef, Group};
     use crate::backup::verify;
     use proto::ids::{NodeId, ShardId};
 
-    async fn backup(place: &BackupLocation, at_ms: u64, values: &[&str]) -> Manifest {
+    pub(in crate::backup) async fn backup(place: &BackupLocation, at_ms: u64, values: &[&str]) -> Manifest {
         let mut groups = Vec::new();
         for (shard, value) in (0..).zip(values) {
             let mut chunk = Chunk::default();

@@ -170,7 +170,7 @@ impl Revocations {
 }
 
 const BEFORE_UPGRADE: &str = "WARNING: this backup is from before format version 5. Until that upgrade was finalized, nodes did not record erased sites, sign-outs, blocks, recalls, edits or merges: repeat those changes from your own records.";
-const NOT_RECORDED: &str = "These changes are not recorded, so repeat any from after the backup: deleted or paused automation rules, unpublished articles, deleted knowledge base entries and canned replies, new blocklist entries, customers that an agent merged or separated, unsubscribed addresses, agents' changed email addresses, and single revoked agent logins.";
+const NOT_RECORDED: &str = "These changes are not recorded, so repeat any from after the backup: deleted or paused automation rules, unpublished articles, deleted knowledge base entries and canned replies, new blocklist entries, customers that an agent merged or separated, unsubscribed addresses, customers' and agents' changed email addresses, and single revoked agent logins.";
 
 fn is_self_saved(address: &str) -> bool {
     serde_json::from_str::<serde_json::Value>(address).is_ok_and(|address| address["entered_by"].is_null())

@@ -133,7 +133,7 @@ pub async fn restore(
                 ErasureOutcome::Kept | ErasureOutcome::Unchanged => {}
             }
         }
-        erased += shard_builder.erase_guests(&erasures, fresh.at_ms)?;
+        erased += shard_builder.erase_participants(&erasures, fresh.at_ms)?;
         revocations.apply_to_shard(&mut shard_builder, manifest.shards, fresh.at_ms)?;
         amendments.apply_to_shard(&mut shard_builder, manifest.shards, fresh.at_ms)?;
         Box::pin(archive.shard(&mut shard_builder, fresh.at_ms, &mut objects)).await?;

@@ -1,5 +1,5 @@
 //! Runs the backup schedule on the meta leader: creates a backup, verifies it, and then prunes older ones.
-//! Invariant: nothing is pruned until the meta group has recorded that a newer backup is intact.
+//! Invariant: a backup is pruned only if the meta group has recorded that those which stay are intact.
 
 use super::create::{BackupOptions, create};
 use super::prune::prune_listed;
@@ -17,6 +17,7 @@ use proto::ids::META_SHARD;
 use proto::log::command::MetaCommand;
 use proto::model::backup::BackupChange;
 use proto::peer::MetaReply;
+use std::io::ErrorKind;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -26,6 +27,7 @@ const MAJORITY_TIMEOUT: Duration = Duration::from_millis(BACKUP_RETRY_MS_MIN / 2
 const META_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum length of a stored error, in bytes.
 const ERROR_BYTES_MAX: usize = 500;
+const FULL_HINT: &str = "; lower the schedule's `--keep`, run `everdesk backup prune`, or add space";
 
 /// What the meta leader does next.
 #[derive(Debug, PartialEq, Eq)]
@@ -65,6 +67,8 @@ pub fn summarize(error: &BackupError) -> String {
     let mut text = match error {
         BackupError::Location { what, path, cause, hint } => {
             let io = std::error::Error::source(&**cause).and_then(|source| source.downcast_ref::<std::io::Error>());
+            let is_full = io.is_some_and(|io| matches!(io.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded));
+            let hint = if is_full { FULL_HINT } else { *hint };
             let kind = io.map_or_else(|| cause.kind().to_string(), |io| io.kind().to_string());
             format!("cannot {what} {path} ({kind}; see the node's log){hint}")
         }
@@ -153,6 +157,7 @@ async fn run(node: &Arc<ClusterNode>, archive: &Arc<Archive>, job: &Arc<Job>) ->
     // The markers of an interrupted attempt would block backups or pruning for a day.
     let owned: Vec<&str> = before.owned.iter().map(|(id, _)| id.as_str()).collect();
     Box::pin(remove_markers(&place, &owned)).await?;
+    Box::pin(make_room(&place, &before, &job.id)).await;
     let previous = before.owned.iter().rfind(|(_, is_verified)| *is_verified).map(|(id, _)| id.as_str());
     Box::pin(create_verified(node, archive, &place, job, previous)).await?;
     if !record(node, BackupChange::Verified { id: job.id.clone() }).await {
@@ -176,6 +181,24 @@ async fn run(node: &Arc<ClusterNode>, archive: &Arc<Archive>, job: &Arc<Job>) ->
             let cause = summarize(&error);
             Err(BackupError::Invalid(format!("the new backup is intact, but old ones cannot be pruned: {cause}")))
         }
+    }
+}
+
+/// Prunes the backups that are already beyond `keep`, because the next one may need their space. The meta group learns
+/// of it from the prune after the next success, which lists them again.
+async fn make_room(place: &BackupLocation, row: &BackupsRow, id: &str) {
+    let prune = async {
+        let stored = Box::pin(manifest::ids(place)).await?;
+        let mut surplus = row.surplus(&stored);
+        // Without a backup to delete, the chunks of an interrupted attempt stay for this one.
+        surplus.retain(|old| stored.contains(old));
+        if !surplus.is_empty() {
+            Box::pin(prune_listed(place, &surplus, id, now_ms())).await?;
+        }
+        Ok::<(), BackupError>(())
+    };
+    if let Err(error) = prune.await {
+        tracing::warn!(%error, "cannot prune old backups before the next one");
     }
 }
 
@@ -219,6 +242,7 @@ fn update_gauges(row: &BackupsRow, now_ms: u64) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::backup::prune::tests::backup;
     use proto::ids::NodeId;
     use proto::model::backup::BackupPlan;
 
@@ -242,6 +266,27 @@ mod tests {
         std::fs::create_dir_all(dir.path().join("probe-1/taken")).unwrap();
         let text = summarize(&shared::write_probe(&place, 1).await.unwrap_err());
         assert!(text.contains("(is a directory;"), "{text}");
+    }
+
+    #[tokio::test]
+    async fn lowering_keep_frees_a_full_volume_before_the_next_backup() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut place = BackupLocation::open(dir.path().to_str().unwrap(), true).unwrap();
+        let mut owned = Vec::new();
+        for at_ms in [1_000, 2_000, 3_000] {
+            owned.push((backup(&place, at_ms, &["same", &at_ms.to_string()]).await.id, true));
+        }
+        shared::mark(&place).await.unwrap();
+        place.is_full = true;
+        let error = summarize(&place.put("chunks/new", vec![1]).await.unwrap_err());
+        assert!(error.contains("everdesk backup prune"), "{error}");
+        // A change of the schedule makes these two writes.
+        shared::write_probe(&place, 1).await.unwrap();
+        shared::mark(&place).await.unwrap();
+        let plan = Some(BackupPlan { location: "/a".into(), every_s: 60, keep: 1 });
+        let row = BackupsRow { plan, owned, ..BackupsRow::default() };
+        Box::pin(make_room(&place, &row, &new_id(now_ms()).unwrap())).await;
+        assert_eq!(manifest::ids(&place).await.unwrap(), [row.owned[2].0.as_str()]);
     }
 
     #[test]

@@ -6,10 +6,11 @@ use super::{BackupError, BackupLocation};
 /// The object that marks a location as shared by all nodes.
 const MARKER: &str = "everdesk-schedule";
 
+/// The probe is empty, so that the schedule can be changed while the volume is full.
 /// # Errors
 /// `Location`.
 pub async fn write_probe(place: &BackupLocation, probe: u64) -> Result<(), BackupError> {
-    Box::pin(place.put(&probe_path(probe), b"probe\n".to_vec())).await
+    Box::pin(place.put(&probe_path(probe), Vec::new())).await
 }
 
 /// Checks that this node sees another node's probe, and can write there too.
@@ -33,6 +34,9 @@ pub async fn remove_probe(place: &BackupLocation, probe: u64) -> Result<(), Back
 /// # Errors
 /// `Location`.
 pub async fn mark(place: &BackupLocation) -> Result<(), BackupError> {
+    if Box::pin(place.size(MARKER)).await?.is_some() {
+        return Ok(());
+    }
     Box::pin(place.put(MARKER, b"Scheduled backups of Everdesk need this file.\n".to_vec())).await
 }
 

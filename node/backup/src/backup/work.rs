@@ -2,7 +2,7 @@
 //! Invariant: chunks are deleted only while no backup to that location is running. A backup may rely on a chunk that no
 //! manifest refers to yet.
 
-use super::{BackupError, BackupLocation, Manifest};
+use super::{BackupError, BackupLocation, Manifest, new_id};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -39,7 +39,13 @@ impl JobKind {
 /// `Busy`, `Location`. In that case the marker is removed again, if the location is writable.
 pub async fn mark(place: &BackupLocation, work: JobKind, id: &str, now_ms: u64) -> Result<(), BackupError> {
     let path = format!("running/{}-{id}", work.name());
-    place.put(&path, now_ms.to_string().into_bytes()).await?;
+    match place.put(&path, now_ms.to_string().into_bytes()).await {
+        // A full volume can still create an empty file. The ID then gives the marker's age.
+        Err(_) if work == JobKind::Prune && is_younger(id, UNRENEWED_MAX, now_ms)? => {
+            Box::pin(place.put(&path, Vec::new())).await?;
+        }
+        written => written?,
+    }
     let free = check_for_conflicts(place, work, &path, now_ms).await;
     if free.is_err() {
         let _ = remove_marker(place, work, id).await;
@@ -59,9 +65,14 @@ async fn check_for_conflicts(
         if !conflicts || path.ends_with(&other) {
             continue;
         }
-        let at = place.get(&format!("running/{other}"), MARKER_BYTES_MAX).await?;
-        let Some(at) = at.and_then(|bytes| String::from_utf8(bytes).ok()?.parse::<u64>().ok()) else { continue };
-        if Duration::from_millis(now_ms.saturating_sub(at)) < MARKER_AGE_MAX {
+        let Some(content) = place.get(&format!("running/{other}"), MARKER_BYTES_MAX).await? else { continue };
+        let is_running = match other.split_once('-') {
+            Some((_, id)) if content.is_empty() => is_younger(id, MARKER_AGE_MAX, now_ms)?,
+            _ => String::from_utf8_lossy(&content)
+                .parse::<u64>()
+                .is_ok_and(|at_ms| Duration::from_millis(now_ms.saturating_sub(at_ms)) < MARKER_AGE_MAX),
+        };
+        if is_running {
             return Err(BackupError::Busy(format!(
                 "{other} is in progress at {}; if its process has died, delete running/{other} there",
                 place.text()
@@ -69,6 +80,12 @@ async fn check_for_conflicts(
         }
     }
     Ok(())
+}
+
+/// Whether the job `id` began less than `age` ago. IDs sort by their time.
+fn is_younger(id: &str, age: Duration, now_ms: u64) -> Result<bool, BackupError> {
+    let oldest = new_id(now_ms.saturating_sub(age.as_secs() * 1_000))?;
+    Ok(id > oldest.as_str())
 }
 
 /// Renews the marker of a running backup, which was written at `marked_ms`. Returns only when the backup must stop,
@@ -222,5 +239,17 @@ mod tests {
         assert!(matches!(mark(&place, JobKind::Backup, "d", 3_000).await, Err(BackupError::Busy(_))));
         let day_later = 2_000 + 25 * 3_600_000;
         mark(&place, JobKind::Backup, "e", day_later).await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn prune_on_a_full_volume_excludes_backups_for_a_day() {
+        const DAY_MS: u64 = 86_400_000;
+        let dir = tempfile::tempdir().unwrap();
+        let mut place = BackupLocation::open(dir.path().to_str().unwrap(), true).unwrap();
+        place.is_full = true;
+        mark(&place, JobKind::Prune, &new_id(2 * DAY_MS).unwrap(), 2 * DAY_MS).await.unwrap();
+        place.is_full = false;
+        assert!(matches!(mark(&place, JobKind::Backup, "a", 3 * DAY_MS - 5_000).await, Err(BackupError::Busy(_))));
+        mark(&place, JobKind::Backup, "a", 3 * DAY_MS + 5_000).await.unwrap();
     }
 }

@@ -22,6 +22,8 @@ use node_sockets::calls::sessions::{SessionView, read_session, read_site_session
 use node_sockets::calls::shards::call_session;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::SiteId;
+use proto::log::command::{Command, Target};
+use proto::model::customer::CustomerChange;
 use proto::peer::{Page, ShardCall, ShardReply};
 use proto::version::Feature;
 
@@ -95,6 +97,9 @@ pub(super) async fn store(
     }
     let session = to.session;
     let stored = Box::pin(deliver(&host, &to, reply, quoted_text(app, &view))).await;
+    if stored.as_ref().is_ok_and(|stored| stored.seq > 0) && app.cluster.has(Feature::Claims) {
+        Box::pin(record_sender(&host, &to)).await?;
+    }
     let Some(Fallback { account, email, .. }) = mailbox.filter(|mailbox| mailbox.is_addressed) else {
         return stored.map(|stored| Arrival::Message(session, stored));
     };
@@ -109,6 +114,15 @@ pub(super) async fn store(
     };
     Box::pin(record(app, account, outcome)).await?;
     Ok(arrival)
+}
+
+/// Makes the chat's visitor and the sender of its answer one customer.
+async fn record_sender(host: &NodeHost, to: &Conversation) -> Result<(), Error> {
+    let Some(address) = &to.address else { return Ok(()) };
+    let change = Box::new(CustomerChange::AnsweredFrom(address.to_string()));
+    let command = Command::Customer { session: to.session, site: to.site, change };
+    let result = host.call(Target::Session(to.session), ShardCall::Propose(command)).await;
+    result.err().filter(Error::is_temporary).map_or(Ok(()), Err)
 }
 
 /// An automatic answer opens nothing. It is never refused, because its mail server would answer with a bounce.

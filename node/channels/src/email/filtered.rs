@@ -70,6 +70,12 @@ pub async fn release(
         Some(parent) => email_state(app, site, parent).await?.map(|sender| sender.contact),
         None => None,
     };
+    let is_mailbox = |address: &String| {
+        accounts::mailboxes(app, site).iter().any(|one| one.get("address").eq_ignore_ascii_case(address))
+    };
+    if always_allow && customer.as_ref().is_some_and(is_mailbox) {
+        return Err(Problem::refused("your own mailboxes cannot be always allowed: release only this email"));
+    }
     let mut email = NodeHost(app.clone()).parse(move || Incoming::read_leniently(raw.into(), None)).await??;
     email.release(customer);
     email.set_date_ms(filtered.at_ms);

@@ -6,6 +6,7 @@ use crate::proposals::propose_until_answered;
 use crate::status::{self, Statuses};
 use actix_web::web::Data;
 use channels::{Account, Failure};
+use chat::limits::LEASE_MS;
 use cluster::shard::now_ms;
 use futures_util::future::{Either, select};
 use node_base::supervisor::catch;
@@ -17,8 +18,6 @@ use proto::model::channel::ChannelChange;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// How long a new leader waits after the last renewal, in milliseconds.
-const LEASE_MS: u64 = 30_000;
 /// A delivery takes its lease after this time, and renews it this often.
 const RENEW_INTERVAL: Duration = Duration::from_secs(1);
 

@@ -3,12 +3,13 @@
 //! server has accepted a login or an email.
 
 use super::{retries_since_ms, smtp};
-use crate::accounts::{GIVE_UP_MS, LiveAccount};
+use crate::accounts::LiveAccount;
 use crate::site::site_email_settings;
 use crate::status::{self, Statuses};
 use actix_web::web::Data;
 use channels::Account;
 use channels::email::MailServer;
+use chat::limits::GIVE_UP_MS;
 use cluster::shard::now_ms;
 use host::Error;
 use node_base::util::time::format_time;

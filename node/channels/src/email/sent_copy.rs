@@ -2,11 +2,12 @@
 //! Invariant: a copy never delays or fails the reply itself.
 
 use super::imap::{ImapError, Inbox};
-use super::{polling, printable};
+use super::{polling, printable, tokens};
 use crate::accounts::{self, LiveAccount};
 use crate::status;
 use actix_web::web::Data;
 use channels::Account;
+use channels::email::oauth::{self, Provider};
 use channels::email::{MailServer, Mailbox, own_id};
 use lettre::Message;
 use node_services::app::App;
@@ -14,7 +15,7 @@ use proto::ids::SiteId;
 use std::time::Duration;
 use tokio::sync::Semaphore;
 
-/// The SMTP servers that always keep a copy, although it may appear late.
+/// The SMTP servers that always keep a copy for the user who sends, although it may appear late.
 const COPYING_SERVERS: [&str; 4] =
     ["smtp.gmail.com", "smtp.googlemail.com", "smtp.office365.com", "smtp-mail.outlook.com"];
 /// The pause before each attempt. The first gives other servers time for their own copy.
@@ -29,16 +30,20 @@ pub(super) struct SentCopy {
     site: SiteId,
     account: String,
     raw: Vec<u8>,
+    /// The server keeps a copy for the user who sends.
+    is_copied: bool,
 }
 
 impl SentCopy {
     /// `None`: this mailbox needs no copy.
     pub fn of(account: &Account, message: &Message) -> Option<SentCopy> {
         let is_copied = MailServer::smtp(account).is_some_and(|server| COPYING_SERVERS.contains(&server.host.as_str()));
-        (Mailbox::has_folders(account) && !is_copied && MailServer::imap(account).is_some()).then(|| SentCopy {
+        let may_be_missing = !is_copied || Provider::of(account) == Some(Provider::Microsoft);
+        (Mailbox::has_folders(account) && may_be_missing && MailServer::imap(account).is_some()).then(|| SentCopy {
             site: account.site,
             account: account.name.clone(),
             raw: message.formatted(),
+            is_copied,
         })
     }
 
@@ -71,6 +76,12 @@ impl SentCopy {
 
     async fn append(&self, app: &Data<App>, account: &LiveAccount) -> Result<(), String> {
         let Some(server) = MailServer::imap(account) else { return Ok(()) };
+        if self.is_copied {
+            let login = Box::pin(tokens::login(app, account)).await.map_err(|failure| failure.to_string())?;
+            if !login.is_some_and(|login| oauth::is_sent_by_delegate(account, login)) {
+                return Ok(());
+            }
+        }
         // Providers limit the connections of a mailbox.
         let _turn = account.polls.acquire().await;
         let mut inbox = Box::pin(polling::open(app, account, &server)).await?;

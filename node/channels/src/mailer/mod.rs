@@ -90,7 +90,7 @@ async fn requeue(app: &App) {
     for (session, number) in app.mailer.as_ref().map(|mailer| mailer.take_requeued()).unwrap_or_default() {
         let again = Command::Email { change: EmailChange::Retry { session, number } };
         let shard = app.cluster.router.shard_of(Target::Session(session));
-        if !matches!(propose(&app.cluster, shard, again).await, Some(ShardReply::Done)) {
+        if !matches!(propose(&app.cluster, shard, again).await, Some(ShardReply::Done | ShardReply::Refused(_))) {
             tracing::warn!(%session, number, "failed to requeue an email after an SMTP account error: retry it with `POST /v1/mail/queue`");
         }
     }

@@ -10,6 +10,7 @@ use crate::proposals::{propose, propose_until_answered};
 use actix_web::web::Data;
 use channels::email::address;
 use channels::gate::{self, Recipient};
+use chat::limits::LEASE_MS;
 use chat::{ChannelTask, OutgoingStep, OutgoingWork, SessionView};
 use cluster::meta::MetaState;
 use cluster::shard::{Shard, now_ms};
@@ -35,8 +36,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
 
-/// How long other leaders wait for an email after its sender's last renewal.
-const LEASE_MS: u64 = 30_000;
 const RENEW_INTERVAL: Duration = Duration::from_secs(3);
 /// Pause after a shard or a desk did not answer.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
@@ -134,7 +133,7 @@ impl EmailSender<'_> {
 
     async fn seal(&self, work: &OutgoingWork, rules: &EmailRules) -> Pause {
         let mut linked = Vec::new();
-        if work.may_borrow {
+        if work.may_use_linked {
             let host = NodeHost(self.app.clone());
             match channels::customer::linked_claims(&host, work.site, self.session).await {
                 Ok(claims) => linked = claims,

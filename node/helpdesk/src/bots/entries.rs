@@ -7,6 +7,7 @@ use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query, ReqData};
 use bots::KnowledgeBase;
+use chat::text::is_same;
 use knowledge::Entry;
 use matcher::normalize;
 use node_base::http::problem::Problem;
@@ -23,6 +24,7 @@ use node_services::resources::write_many;
 use proto::ids::SiteId;
 use proto::log::command::AgentRole;
 use proto::model::resources::ItemKind;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -71,6 +73,14 @@ pub struct EntriesQuery {
     after: Option<String>,
     #[param(minimum = 1, maximum = 200, nullable = false)]
     limit: Option<u32>,
+}
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct RenameQuery {
+    /// Renames the entry. Its old address in the help center redirects to the new one, and buttons follow it.
+    #[param(max_length = 100, nullable = false)]
+    rename_to: Option<String>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -198,9 +208,10 @@ async fn set(
     Tenant(site): Tenant,
     caller: ReqData<Caller>,
     path: Path<NamePath>,
+    query: Query<RenameQuery>,
     Named(patch): Named<Patch<Entry>>,
 ) -> Answer<SavedEntry> {
-    retry_on_conflict(|| try_set(&app, &bots, site, &caller, &path, &patch)).await
+    retry_on_conflict(|| try_set(&app, &bots, site, &caller, &path, &query, &patch)).await
 }
 
 async fn try_set(
@@ -209,21 +220,77 @@ async fn try_set(
     site: SiteId,
     caller: &Caller,
     path: &NamePath,
+    query: &RenameQuery,
     patch: &Patch<Entry>,
 ) -> Answer<SavedEntry> {
     let base = current_base(app, bots, site).await?;
     let name = stored_name(&base, &path.name);
-    let entry: Entry = patch.apply(name.as_ref().ok().and_then(|name| base.entries.get(name)))?;
+    let mut entry: Entry = patch.apply(name.as_ref().ok().and_then(|name| base.entries.get(name)))?;
     entry.validate().map_err(Problem::refused)?;
-    let name = name?;
+    let mut name = name?;
     actions::check_call(&caller.who, &base, &name, &entry)?;
-    let items = to_items(&base, [(&name, &entry)].into_iter())?;
-    let items = sources::record_deletions(app, bots, site, items).await?;
-    replace(app, bots, site, &base, items).await?;
-    let (entry_name, questions) = (name.clone(), entry.questions.clone());
+    // `base` has the entry under this name.
+    let entry_name = name.clone();
+    let new_name = query.rename_to.as_deref().map(knowledge::check_name).transpose().map_err(Problem::refused)?;
+    if let Some(new_name) = new_name.filter(|new_name| *new_name != name) {
+        if app.cluster.has(Feature::ConditionalUpdates) {
+            entry.record_rename(&name, new_name);
+        }
+        let items = renaming_items(&base, &name, new_name, &mut entry)?;
+        store(app, bots, site, items).await?;
+        name = new_name.to_owned();
+    } else {
+        let items = to_items(&base, [(&name, &entry)].into_iter())?;
+        let items = sources::record_deletions(app, bots, site, items).await?;
+        replace(app, bots, site, &base, items).await?;
+    }
+    let questions = entry.questions.clone();
     let similar = background::run(move || base.near_duplicates(&entry_name, &questions)).await.ok_or_else(failed)?;
     let similar = similar.into_iter().map(|(entry, question)| SimilarPhrasing { entry, question }).collect();
     Ok(Json(SavedEntry { entry: EntryView { name, entry }, similar }))
+}
+
+/// Stores `entry` under the name `new`, removes it under `old`, and updates the buttons that lead to it. The new entry
+/// comes first, so that a refusal loses nothing.
+fn renaming_items(
+    base: &KnowledgeBase,
+    old: &str,
+    new: &str,
+    entry: &mut Entry,
+) -> Result<Vec<(String, Option<String>)>, Problem> {
+    if !base.entries.contains_key(old) {
+        return Err(Problem::not_found("no such entry"));
+    }
+    if base.entries.keys().any(|name| name != old && is_same(name, new)) {
+        return Err(Problem::refused("another entry has this name: choose a different one"));
+    }
+    let follow = |entry: &mut Entry| {
+        for button in entry.buttons.iter_mut().filter(|button| is_same(button.entry.trim(), old)) {
+            new.clone_into(&mut button.entry);
+        }
+        entry.validate().map_err(Problem::refused)
+    };
+    follow(entry)?;
+    let mut changed = vec![(new.to_owned(), entry.clone())];
+    for (name, other) in &base.entries {
+        if name != old && other.buttons.iter().any(|button| is_same(button.entry.trim(), old)) {
+            let mut other = other.clone();
+            follow(&mut other)?;
+            changed.push((name.clone(), other));
+        }
+    }
+    let mut items = to_items(base, changed.iter().map(|(name, entry)| (name, entry)))?;
+    items.insert(1, (old.to_owned(), None));
+    Ok(items)
+}
+
+/// Refuses former names until the upgrade is finalized, because the previous release cannot read such an entry.
+fn check_format(app: &App, items: &[(String, Option<String>)]) -> Result<(), Problem> {
+    // Quotes inside a text are escaped, so this matches only the field.
+    if items.iter().filter_map(|(_, text)| text.as_ref()).any(|text| text.contains(r#","former_names":["#)) {
+        app.cluster.require(Feature::ConditionalUpdates).map_err(Problem::refused)?;
+    }
+    Ok(())
 }
 
 /// Succeeds even if there is no such entry.
@@ -246,6 +313,7 @@ pub(super) async fn replace(
     base: &Arc<KnowledgeBase>,
     items: Vec<(String, Option<String>)>,
 ) -> Result<(), Problem> {
+    check_format(app, &items)?;
     let read = base.clone();
     let changes = items.clone();
     let result =
@@ -271,6 +339,7 @@ pub(super) async fn store(
     site: SiteId,
     items: Vec<(String, Option<String>)>,
 ) -> Result<(), Problem> {
+    check_format(app, &items)?;
     let items = sources::record_deletions(app, bots, site, items).await?;
     write_many(app, site, ItemKind::Knowledge, items).await?;
     current_base(app, bots, site).await.map(drop)

@@ -14,6 +14,7 @@ use node_bots::entry_writes::to_items;
 use node_bots::{Bots, document_parser};
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope};
+use node_services::http::changes;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use proto::log::command::AgentRole;
@@ -146,6 +147,7 @@ async fn import(
         } else {
             store(&app, &bots, site, items).await?;
         }
+        changes::record(&(), &serde_json::json!({ "added": result.added, "changed": result.changed }));
     }
     Ok(Json(result))
 }

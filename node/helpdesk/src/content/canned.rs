@@ -12,7 +12,7 @@ use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
-use node_services::resources;
+use node_services::{appearance, resources};
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::sessions::{SessionView, read_site_session};
 use node_sockets::calls::ticket_numbers;
@@ -281,11 +281,15 @@ pub async fn fill(app: &Data<App>, caller: &Caller, view: &SessionView, text: &s
         let numbers = Box::pin(ticket_numbers::read_for_route(app, caller.site, vec![view.session])).await?;
         number = numbers.get(&(view.session, view.conversations)).copied();
     }
-    let (site, display_name, username) = read_meta(app, |state| {
+    let mut widget_name = None;
+    if text.contains("site") || text.contains("agent.name") {
+        widget_name = Box::pin(appearance::of_site(app, caller.site)).await?.name;
+    }
+    let (site_id, display_name) = read_meta(app, |state| {
         let display_name = agent_of(caller).and_then(|agent| state.display_name(agent)).map(str::to_owned);
-        let username = agent_of(caller).and_then(|agent| state.agents.get(&agent)).map(|row| row.name.clone());
-        (state.sites.get(&caller.site).map(|row| row.name.clone()), display_name, username)
+        (state.sites.get(&caller.site).map(|row| row.name.clone()), display_name)
     })?;
+    let site = widget_name.or(site_id);
     let value = |name: &str| match name {
         "site" => site.clone(),
         "agent.name" => display_name.clone(),
@@ -295,7 +299,8 @@ pub async fn fill(app: &Data<App>, caller: &Caller, view: &SessionView, text: &s
             customer.as_ref().map_or_else(|| view.visitor_value(name), |known| known.value(name).map(str::to_owned))
         }
     };
-    Ok(variables::fill_or(text, value, |name| username.clone().filter(|_| name == "agent.name")))
+    // Visitors never see a username.
+    Ok(variables::fill_or(text, value, |name| site.clone().filter(|_| name == "agent.name")))
 }
 
 #[cfg(test)]

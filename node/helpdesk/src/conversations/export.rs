@@ -10,6 +10,7 @@ use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Query};
 use futures_util::future::try_join_all;
 use node_base::http::problem::Problem;
+use node_channels::accounts;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::event_schema::SessionEvent;
@@ -55,6 +56,9 @@ pub struct ExportedSession {
     /// Null if the session is in no list of conversations.
     ticket: Option<TicketView>,
     customer: Option<ExportedCustomer>,
+    /// The address of an email conversation's mailbox.
+    #[schema(required = false)]
+    mailbox: Option<String>,
 }
 
 async fn sessions(app: Data<App>, Tenant(site): Tenant, query: Query<LinesQuery>) -> Answer<ExportedSessions> {
@@ -81,6 +85,9 @@ async fn read(app: &Data<App>, site: SiteId, session: SessionId) -> Result<Optio
     let Some(conversation) = view.map(|view| view.shown) else { return Ok(None) };
     let events = read_history(app, site, session, Page::After(0)).await?;
     let emails = Box::pin(emails_among(app, site, session, &events, false)).await?;
+    let account = conversation.link.as_ref().and_then(|link| accounts::find(app, site, &link.account));
+    let mailbox = account.filter(|account| account.platform.spec().name == "email");
+    let mailbox = mailbox.map(|mailbox| mailbox.get("address").to_owned());
     let events = events.iter().map(|event| client_event(session, conversation.visitor, event, true).into_owned());
-    Ok(Some(ExportedSession { events: events.collect(), conversation, emails, ticket: None, customer: None }))
+    Ok(Some(ExportedSession { events: events.collect(), conversation, emails, ticket: None, customer: None, mailbox }))
 }

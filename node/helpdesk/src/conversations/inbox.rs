@@ -2,6 +2,7 @@
 //! searches its own conversations.
 //! Invariant: only conversations of the credential's site are listed, and there are no gaps between pages.
 
+pub use super::leaders::{ask_leaders, is_partial};
 use super::time_range::time_range;
 use crate::conversations::search::ratings;
 use crate::names::{agent_filter, team_filter};
@@ -9,20 +10,18 @@ use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Query};
 use node_base::http::paging::id_of;
 use node_base::http::problem::Problem;
-use node_base::peer_request::PeerRequest;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::query::QueryTime;
 use node_services::http::route::Route;
-use node_sockets::calls::ask::ask_all;
 use node_sockets::calls::sessions::SessionState;
 use node_sockets::reads::inbox::{
     InboxRequest, LINES_MAX, Lines, LinesRequest, PartialInboxPage, Place, Sort, earlier,
 };
 use node_sockets::site::desk::ChannelName;
 use proto::client::{InboxLine, SlaState};
-use proto::ids::{SessionId, ShardId, SiteId};
+use proto::ids::{SessionId, SiteId};
 use proto::log::command::AgentRole;
 use serde::de::IntoDeserializer;
 use serde::{Deserialize, Serialize};
@@ -180,7 +179,7 @@ pub fn words(name: &str, text: Option<&str>) -> Result<Vec<String>, Problem> {
     if text.len() > WHO_BYTES_MAX {
         return Err(Problem::bad_request(format!("{name} must be at most 128 bytes")));
     }
-    Ok(text.split_whitespace().map(str::to_lowercase).collect())
+    Ok(chat::text::search_terms(text))
 }
 
 /// Parses a comma-separated list of states. Returns an empty list if there is no text.
@@ -227,23 +226,6 @@ async fn lines(app: Data<App>, Tenant(site): Tenant, query: Query<LinesQuery>) -
     let mut by_session: BTreeMap<SessionId, InboxLine> =
         found.into_iter().flat_map(|found| found.lines).map(|line| (line.session, line)).collect();
     Ok(Json(LinesView { lines: sessions.iter().filter_map(|session| by_session.remove(session)).collect(), partial }))
-}
-
-/// Sends the request to all nodes, and skips those that do not respond.
-/// # Errors
-/// No node responds.
-pub async fn ask_leaders<R: PeerRequest>(app: &App, request: &R) -> Result<Vec<R::Response>, Problem> {
-    let found: Vec<_> = ask_all(app, request).await.into_iter().map(|(_, found)| found).collect();
-    if found.is_empty() {
-        return Err(Problem::unavailable("the inbox is temporarily unavailable: try again"));
-    }
-    Ok(found)
-}
-
-/// Whether any shard is missing from the responses.
-pub fn is_partial<'a>(app: &App, shards: impl Iterator<Item = &'a ShardId>) -> bool {
-    let shards: std::collections::BTreeSet<&ShardId> = shards.collect();
-    shards.len() < app.cluster.shards as usize
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ pub mod events;
 pub mod export;
 pub mod fuzzing;
 pub mod inbox;
+mod leaders;
 pub mod reads;
 pub mod search;
 mod send_body;

@@ -22,7 +22,7 @@ use node_services::http::route::Route;
 use node_services::http::{body, idempotency};
 use node_sockets::calls::meta::catch_up;
 use node_sockets::reads::tickets::{TicketTurn, TicketView};
-use node_sockets::site::storage_quota;
+use node_sockets::site::{disk_guard, storage_quota};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::AgentRole;
 use proto::model::directory::DirectoryChange;
@@ -59,6 +59,7 @@ async fn create(app: Data<App>, caller: ReqData<Caller>, request: HttpRequest, p
         }
         let files = ticket.files.unwrap_or_default();
         if !files.is_empty() {
+            disk_guard::check(&app.hub, &app.cluster, intake.session())?;
             storage_quota::check_quota(&app.hub, &app.cluster, caller.site)?;
         }
         let (contact, user) = Box::pin(contact_of(&app, &caller, &mailboxes, ticket.customer)).await?;
@@ -133,7 +134,11 @@ async fn contact_of(
         Some(user) => lookup::by_user(app, caller.site, user).await?,
         None => None,
     };
-    let Some(to) = email.as_deref().or_else(|| known.as_ref()?.email.as_deref()).and_then(address) else {
+    let to = match known.as_ref().filter(|_| email.is_none()) {
+        Some(known) => Box::pin(lookup::user_recipient(app, caller.site, known.session)).await?,
+        None => email.clone(),
+    };
+    let Some(to) = to.as_deref().and_then(address) else {
         let detail = "customer.email: no reply could reach this customer: send their email address, or the user ID of \
             a customer who has one";
         return Err(Problem::refused(detail));

@@ -84,6 +84,12 @@ async fn merge(
     if session == into {
         return Err(Problem::refused("into: choose another conversation"));
     }
+    if is_erased(&view) {
+        return Err(Problem::refused("this conversation was erased, so it cannot be merged"));
+    }
+    if is_erased(&read_site_session(&app, site, &into.to_string()).await?) {
+        return Err(Problem::refused("into: that conversation was erased, so choose another one"));
+    }
     let source = read_ticket(&app, site, session).await?;
     let target = read_ticket(&app, site, into).await?;
     if !is_thread(&app, site, session).await? || !is_thread(&app, site, into).await? {
@@ -107,6 +113,11 @@ async fn merge(
         Ok(target.merge_sources.contains(&session).then_some(target))
     });
     Ok(Json(MergedTicket { merged: true, ticket: ticket_for(&caller, ticket.await?) }))
+}
+
+/// Whether nothing is left but the event that records the erasure.
+fn is_erased(view: &SessionView) -> bool {
+    view.erased > 0 && view.erased + 1 >= view.head
 }
 
 /// Explains the refusals that the shards would make.

@@ -70,6 +70,12 @@ async fn is_owned_as_ticket(app: &App, site: SiteId, agent: AgentId, view: &Sess
     view.is_ticket() && read_desk(app, site, Some(agent)).await.is_ok_and(|desk| desk.rules.has_ownership())
 }
 
+/// Whether a conversation has an assignee who is away or offline, so that any agent can take it.
+async fn is_absent(app: &App, site: SiteId, assignee: Option<AgentId>) -> bool {
+    let Some(agent) = assignee else { return false };
+    read_desk(app, site, assignee).await.is_ok_and(|desk| desk.is_absent(agent))
+}
+
 /// With ticket ownership, assigns a queued ticket to the calling agent. Returns false if that does not apply.
 /// # Errors
 /// Someone else has taken the ticket since the event `seen`.
@@ -226,7 +232,9 @@ impl<'a> SessionWriter<'a> {
         }
         let can_manage_all = match to.filter(|to| self.caller.party() == Party::Agent(*to)) {
             _ if self.caller.role() >= AgentRole::Supervisor => true,
-            Some(me) => is_owned_as_ticket(self.app, site, me, &self.view).await,
+            Some(me) => {
+                is_owned_as_ticket(self.app, site, me, &self.view).await || is_absent(self.app, site, assignee).await
+            }
             None => false,
         };
         if to.is_some() && to == assignee {

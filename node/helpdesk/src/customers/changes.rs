@@ -13,6 +13,7 @@ use futures_util::future::join_all;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope};
+use node_services::http::changes::record;
 use node_services::http::extractors::Answer;
 use node_services::http::redaction::{customer_for, is_placeholder};
 use node_services::http::route::Route;
@@ -452,6 +453,7 @@ pub async fn import(app: Data<App>, caller: ReqData<Caller>, body: Json<ImportBo
         let hashes = Box::pin(lookup::shared_phones(&app, caller.site, hashes)).await?;
         result.shared_phones.extend(phones.iter().filter(|(_, hash)| hashes.contains(hash)).map(|(index, _)| *index));
     }
+    record(&(), &serde_json::json!({ "imported": result.imported, "rejected": result.rejected.len() }));
     Ok(Json(result))
 }
 

@@ -209,6 +209,10 @@ pub struct Erased {
     /// The customers who are still being erased. `GET /v1/customers/{session}/erasure` shows the progress of each.
     #[schema(value_type = Vec<String>)]
     pub erasing: Vec<SessionId>,
+    /// Other customers who share an address or a phone number with an erased customer, and were not erased.
+    #[schema(value_type = Vec<String>, required = false)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub kept: Vec<SessionId>,
     /// The IDs that do not match a visitor of this site.
     pub unknown: Vec<String>,
     /// Present if the audit log may not list all customers who share an address or number. It says what to do.
@@ -219,7 +223,7 @@ pub struct Erased {
 
 impl Erased {
     pub(super) fn new(erased: Vec<VisitorId>) -> Erased {
-        Erased { erased, finished: true, erasing: Vec::new(), unknown: Vec::new(), warning: None }
+        Erased { erased, finished: true, erasing: Vec::new(), kept: Vec::new(), unknown: Vec::new(), warning: None }
     }
 }
 

@@ -25,9 +25,10 @@ use node_sockets::calls::ask::{ask, ask_all, leader_of};
 use node_sockets::calls::ticket_numbers;
 use node_sockets::reads::inbox::{InboxRequest, LINES_MAX, Place};
 use node_sockets::reads::reports::{ConversationNumbersRequest, ConversationTimesRequest, PastConversationsRequest};
+use node_sockets::reads::tickets::TicketView;
 use node_sockets::site::desk::ChannelName;
 use proto::client::InboxLine;
-use proto::ids::{SessionId, ShardId, SiteId};
+use proto::ids::{SessionId, ShardId};
 use proto::log::command::{AgentRole, Target};
 use proto::peer::report::{ConversationSummary, ConversationTimes};
 use proto::peer::search::Standing;
@@ -310,29 +311,23 @@ async fn read_inbox(app: &App, request: &InboxRequest) -> Result<(Vec<Conversati
     // The inbox still lists an erased conversation, without a text.
     let blank = view.lines.iter().filter(|line| line.state == Standing::Closed && line.text.is_empty());
     let erased = erased_among(app, blank.map(|line| (line.session, line.at_ms)).collect()).await?;
-    let spam = spam_among(app, request.site, &view.lines).await?;
-    let kept = view.lines.into_iter().filter(|line| !erased.contains(&(line.session, line.at_ms)));
-    let summary = |line: InboxLine| {
-        let is_spam = spam.contains(&(line.session, line.conversation));
-        summary_of(times.get(&line.session).copied().flatten(), line, is_spam)
-    };
-    Ok((kept.map(summary).collect(), view.next))
-}
-
-/// The session and the conversation of each line that is spam. The inbox lists them as closed.
-async fn spam_among(app: &App, site: SiteId, lines: &[InboxLine]) -> Result<HashSet<(SessionId, u64)>, Problem> {
-    let closed: Vec<_> = lines.iter().filter(|line| line.state == Standing::Closed).map(|line| line.session).collect();
-    if closed.is_empty() {
-        return Ok(HashSet::new());
-    }
-    let found = Box::pin(tickets::by_sessions(app, site, closed)).await?;
+    let found = Box::pin(tickets::by_sessions(app, request.site, request.sessions)).await?;
     if found.partial {
         return Err(Problem::unavailable("a shard has no leader right now: try again in a moment"));
     }
-    Ok(found.tickets.iter().filter(|ticket| ticket.spam).map(|ticket| (ticket.session, ticket.conversation)).collect())
+    let kept = view.lines.into_iter().filter(|line| !erased.contains(&(line.session, line.at_ms)));
+    let summary = |line: InboxLine| {
+        let ticket =
+            found.tickets.iter().find(|one| (one.session, one.conversation) == (line.session, line.conversation));
+        // Side conversations are in no report.
+        let is_reported = !ticket.is_some_and(|ticket| ticket.side);
+        is_reported.then(|| summary_of(times.get(&line.session).copied().flatten(), line, ticket))
+    };
+    Ok((kept.filter_map(summary).collect(), view.next))
 }
 
-fn summary_of(times: Option<ConversationTimes>, line: InboxLine, is_spam: bool) -> ConversationSummary {
+fn summary_of(times: Option<ConversationTimes>, line: InboxLine, ticket: Option<&TicketView>) -> ConversationSummary {
+    let was_resolved = times.is_some_and(|times| times.resolved_ms.is_some());
     // The line has the visitor's last rating, which can be that of an earlier conversation.
     let score = times.map_or(line.score, |times| times.score);
     ConversationSummary {
@@ -349,7 +344,8 @@ fn summary_of(times: Option<ConversationTimes>, line: InboxLine, is_spam: bool) 
         times,
         score,
         comment: score.and(line.comment),
-        is_spam,
+        is_spam: ticket.is_some_and(|ticket| ticket.spam),
+        is_merged: !was_resolved && ticket.is_some_and(|ticket| ticket.merge_target.is_some()),
     }
 }
 
@@ -363,7 +359,7 @@ fn row(sheet: &Sheet, line: &ConversationSummary, number: Option<u64>) -> Vec<St
         text(&line.name),
         text(&line.email),
         line.conversation.to_string(),
-        sheet.localize(status(line.state, line.is_spam)),
+        sheet.localize(status(line)),
         line.agent.map(|agent| sheet.agent(agent)).unwrap_or_default(),
         line.team.map(|team| sheet.team(team)).unwrap_or_default(),
         text_cell(&line.labels.join(", ")),
@@ -381,12 +377,13 @@ fn row(sheet: &Sheet, line: &ConversationSummary, number: Option<u64>) -> Vec<St
     ]
 }
 
-fn status(state: Standing, is_spam: bool) -> Words {
-    match state {
+fn status(line: &ConversationSummary) -> Words {
+    match line.state {
         Standing::Open => ("Open", "进行中"),
         Standing::Waiting => ("In queue", "排队中"),
         Standing::Snoozed => ("Snoozed", "稍后处理"),
-        Standing::Closed if is_spam => ("Spam", "垃圾信息"),
+        Standing::Closed if line.is_spam => ("Spam", "垃圾信息"),
+        Standing::Closed if line.is_merged => ("Merged", "已合并"),
         Standing::Closed => ("Resolved", "已结束"),
         Standing::Bot => ("With bot", "机器人接待中"),
     }
@@ -418,6 +415,7 @@ mod tests {
                 score: None,
                 comment: None,
                 is_spam: false,
+                is_merged: false,
             };
             (summary, None)
         };
@@ -429,8 +427,10 @@ mod tests {
     }
 
     #[test]
-    fn spam_is_not_listed_as_resolved() {
-        assert_eq!([false, true].map(|is_spam| status(Standing::Closed, is_spam).0), ["Resolved", "Spam"]);
+    fn spam_and_merged_conversations_are_not_listed_as_resolved() {
+        let (closed, _) = page(&[(1, 1, 1)], None).rows.remove(0).unwrap();
+        let status_of = |(is_spam, is_merged)| status(&ConversationSummary { is_spam, is_merged, ..closed.clone() }).0;
+        assert_eq!([(false, false), (true, false), (false, true)].map(status_of), ["Resolved", "Spam", "Merged"]);
     }
 
     #[test]

@@ -49,7 +49,7 @@ impl Sheet {
         let teams = desk_of(app, site).await?.teams.into_iter().map(|team| (team.team, team.rules.name)).collect();
         let agents = read_meta(app, |state| {
             let site_agents = state.agents.iter().filter(|(_, agent)| agent.site == site);
-            site_agents.map(|(id, agent)| (*id, agent.name.clone())).collect()
+            site_agents.map(|(id, agent)| (*id, state.display_name(*id).unwrap_or(&agent.name).to_owned())).collect()
         })?;
         Ok(Sheet { language, zone, teams, agents })
     }
@@ -58,12 +58,12 @@ impl Sheet {
         if self.language == SheetLanguage::Chinese { chinese } else { english }.to_owned()
     }
 
-    /// A deleted team is shown by its ID.
+    /// A removed team has its ID too, so that two of them stay apart.
     pub fn team(&self, team: TeamId) -> String {
         match self.teams.get(&team) {
             Some(name) => text_cell(name),
             None if team.0 == 0 => self.localize(("No team", "未分组")),
-            None => team.to_string(),
+            None => format!("{} ({team})", self.localize(("Removed team", "已删除的团队"))),
         }
     }
 

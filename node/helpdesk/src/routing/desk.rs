@@ -23,6 +23,7 @@ use node_sockets::site::desk::{DeskRequest, DeskView, Seat, Team, TeamView};
 use proto::client::limits::QUEUE_LIMIT_MAX;
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
 use proto::log::command::{AgentRole, Command, Role, Target};
+use proto::model::ownership::OwnershipChange;
 use proto::peer::{Refused, ShardCall, ShardReply};
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
@@ -31,6 +32,7 @@ use utoipa::{IntoParams, ToSchema};
 pub fn routes() -> Vec<Route<Access>> {
     let read = Access::new(AgentRole::Viewer, Scope::ReadDesk);
     let write = Access::new(AgentRole::Admin, Scope::WriteDesk);
+    let supervise = Access::new(AgentRole::Supervisor, Scope::WriteDesk);
     vec![
         Route::get("/v1/desk", read, "desk show", "Get teams, seats, routing rules and queue length", poll),
         Route::get("/v1/queue", read, "desk queue", "List queued conversations", queue),
@@ -38,6 +40,22 @@ pub fn routes() -> Vec<Route<Access>> {
         Route::put("/v1/teams/{team}", write, "teams set", "Create or update a team", set_team).audited(),
         Route::put("/v1/seats/{agent}", write, "seats set", "Update an agent's capacity, teams and skills", set_seat)
             .audited(),
+        Route::put(
+            "/v1/seats/{agent}/out-of-office",
+            supervise,
+            "seats start-out-of-office",
+            "Set an agent out of office, which requeues their open tickets",
+            start_out_of_office,
+        )
+        .audited(),
+        Route::delete(
+            "/v1/seats/{agent}/out-of-office",
+            supervise,
+            "seats end-out-of-office",
+            "End an agent's time out of office",
+            end_out_of_office,
+        )
+        .audited(),
     ]
 }
 
@@ -250,11 +268,17 @@ async fn set_team(
 
 async fn try_set_team(app: &App, site: SiteId, path: &TeamPath, patch: &Patch<Team>) -> Answer<TeamView> {
     let team = resolve_team(app, site, path).await?;
-    let stored = desk_of(app, site).await?.teams.into_iter().find(|view| view.team == team).map(|view| view.rules);
+    let (own, others): (Vec<_>, Vec<_>) =
+        desk_of(app, site).await?.teams.into_iter().partition(|view| view.team == team);
+    let stored = own.into_iter().next().map(|view| view.rules);
     if stored.is_none() && patch.get("name").is_none() {
         return Err(Problem::refused("name is required for a new team"));
     }
     let rules = patch.apply(stored.as_ref())?.rules();
+    let is_renamed = stored.as_ref().is_none_or(|stored| stored.name != rules.name);
+    if is_renamed && others.iter().any(|other| chat::text::is_same(other.rules.name.trim(), rules.name.trim())) {
+        return Err(Problem::refused("another team has this name: choose a different one"));
+    }
     let fault = invalid_team_field(team, Some(&rules));
     let command = if app.cluster.has(Feature::ConditionalUpdates) {
         let before = stored.map(|stored| Box::new(stored.rules()));
@@ -315,4 +339,26 @@ async fn try_set_seat(app: &App, site: SiteId, path: &AgentPath, patch: &Patch<S
     };
     set(app, site, command, fault).await?;
     Ok(Json(Seat::of(rules)))
+}
+
+async fn start_out_of_office(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<AgentPath>,
+) -> Result<HttpResponse, Problem> {
+    set_out_of_office(&app, site, &path, true).await
+}
+
+async fn end_out_of_office(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<AgentPath>,
+) -> Result<HttpResponse, Problem> {
+    set_out_of_office(&app, site, &path, false).await
+}
+
+async fn set_out_of_office(app: &App, site: SiteId, path: &AgentPath, on: bool) -> Result<HttpResponse, Problem> {
+    let agent = resolve_agent(app, site, path)?;
+    set(app, site, Command::Ownership { site, change: OwnershipChange::OutOfOffice { agent, on } }, None).await?;
+    Ok(HttpResponse::NoContent().finish())
 }

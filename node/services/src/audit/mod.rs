@@ -11,9 +11,9 @@ pub use refusals::Refusals;
 
 use crate::app::App;
 use crate::http::body::{clean_json, restore_body};
-use crate::http::idempotency;
 use crate::http::route::Route;
 use crate::http::stream_limits::StreamLimiter;
+use crate::http::{changes, idempotency};
 use actix_web::ResponseError;
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
@@ -161,12 +161,16 @@ pub async fn run_middleware<A, B: MessageBody + 'static>(
         Err(problem) => return Ok(request.into_response(problem.error_response())),
     };
     // Boxed, because the compiler cannot handle futures that are nested so deeply.
-    let result = Box::pin(idempotency::run_middleware(app, route, bearer, request, next)).await;
+    let handler = Box::pin(idempotency::run_middleware(app, route, bearer, request, next));
+    let (result, changes) = changes::collect(handler).await;
     let status = match &result {
         Ok(response) => response.status(),
         Err(error) => error.as_response_error().status_code(),
     };
-    let ended = AuditAction { phase: AuditPhase::Done { begun, status: status.as_u16() }, ..act };
+    // The fields of an entry are frozen with its hash, so the changes are part of the target.
+    let target =
+        if status.is_success() { changes.append_to(&act.target, AUDIT_TARGET_BYTES_MAX) } else { act.target.clone() };
+    let ended = AuditAction { phase: AuditPhase::Done { begun, status: status.as_u16() }, target, ..act };
     if let Some(write_task) = write_in_background(app, actor.chain, ended) {
         // With this wait, a caller who reads the log after the response usually finds the result there.
         let _ = tokio::time::timeout(RESULT_TIMEOUT, write_task).await;

@@ -38,7 +38,8 @@ pub struct EntryView {
     pub method: String,
     #[schema(example = "/v1/teams/{team}")]
     pub route: String,
-    /// The path and query of the request.
+    /// The path and query of the request. In a `done` entry, a space and the changed fields can follow, as JSON:
+    /// `{"retention_days":[0,90]}`.
     #[schema(example = "/v1/teams/t2")]
     pub target: String,
     /// SHA-256 of the request body. Empty if there was no body or if it contained a password.

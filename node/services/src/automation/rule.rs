@@ -49,11 +49,13 @@ pub(super) struct LocalSite<'a> {
     pub node: &'a ClusterNode,
     pub hub: &'a Hub,
     pub id: SiteId,
+    /// It is read only if a rule needs it.
+    pub name: Option<String>,
 }
 
 impl RuleSite for LocalSite<'_> {
     fn name(&self) -> Option<String> {
-        self.node.with_meta(|state| state.sites.get(&self.id).map(|row| row.name.clone())).flatten()
+        self.name.clone()
     }
 
     fn agent_name(&self, agent: AgentId) -> Option<String> {

@@ -14,6 +14,7 @@ use node_sockets::calls::ask::ask_leader;
 use node_sockets::calls::ticket_numbers::{self, Wanted};
 use node_sockets::push::Hub;
 use node_sockets::reads::known_customer::ClusterSource;
+use node_sockets::site::public_name::public_name;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Target};
 use proto::model::automation::{RuleAction, RuleRun};
@@ -50,7 +51,8 @@ impl Runner {
         let mut pass = RulePass::new(rules);
         let mut refusals = 0;
         while let Some(context) = self.context(site, session, anchor, pass.remaining()).await? {
-            let Some(mut run) = self.next_run(site, session, &context, &mut pass)? else { break };
+            let site_name = Box::pin(self.site_name(site, &context, pass.remaining())).await?;
+            let Some(mut run) = self.next_run(site, site_name, session, &context, &mut pass)? else { break };
             Box::pin(self.skip_unavailable_targets(site, &mut run)).await?;
             match self.propose(Command::RunRule { session, site, run: Box::new(run) }).await {
                 ShardReply::Done => pass.advance(),
@@ -98,16 +100,26 @@ impl Runner {
         Ok(Some(context))
     }
 
+    /// Reads the site's name, if one of these rules needs it.
+    async fn site_name(&self, site: SiteId, context: &RuleContext, rules: &[Rule]) -> Result<Option<String>, TryAgain> {
+        if !rules.iter().any(|rule| rule.needs_site_name(context, self.clock.now_ms())) {
+            return Ok(None);
+        }
+        let node = self.hub.upgrade().and_then(|hub| hub.node()).ok_or(TryAgain)?;
+        public_name(&node, site).await.map(Some).ok_or(TryAgain)
+    }
+
     fn next_run(
         &self,
         site: SiteId,
+        site_name: Option<String>,
         session: SessionId,
         context: &RuleContext,
         pass: &mut RulePass<'_>,
     ) -> Result<Option<RuleRun>, TryAgain> {
         let hub = self.hub.upgrade().ok_or(TryAgain)?;
         let node = hub.node().ok_or(TryAgain)?;
-        let site = LocalSite { node: &node, hub: &hub, id: site };
+        let site = LocalSite { node: &node, hub: &hub, id: site, name: site_name };
         let has_run = |rule: &str| self.read(|state, rows| state.has_rule_run(rows, session, rule, context.anchor));
         pass.next_run(context, &site, self.clock.now_ms(), has_run)
     }

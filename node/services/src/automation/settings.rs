@@ -86,16 +86,20 @@ pub struct AutomationTarget {
 pub struct StoredAutomation {
     pub settings: AutomationSettings,
     /// When the rule was turned on or its trigger was changed, in milliseconds since 1970. The rule ignores older
-    /// events.
+    /// events. It is 0 until the rule is turned on.
     pub since_ms: u64,
 }
 
 impl StoredAutomation {
-    /// Builds the stored form. Editing an active rule keeps `since_ms` unless the trigger changes, so that periods of
-    /// silence that have already begun still count.
+    /// Builds the stored form. Periods that have begun still count after a rule on elapsed time was edited or paused.
+    /// A rule on events skips those of its pause.
     pub fn replacing(before: Option<&StoredAutomation>, settings: AutomationSettings, now_ms: u64) -> StoredAutomation {
-        let running = before.filter(|before| before.settings.on && before.settings.trigger == settings.trigger);
-        StoredAutomation { since_ms: running.map_or(now_ms, |before| before.since_ms), settings }
+        let continued = before.filter(|before| {
+            let is_resumable = before.since_ms > 0 && settings.trigger.is_timed();
+            before.settings.trigger == settings.trigger && (before.settings.on || is_resumable)
+        });
+        let start_ms = if settings.on { now_ms } else { 0 };
+        StoredAutomation { since_ms: continued.map_or(start_ms, |before| before.since_ms), settings }
     }
 }
 
@@ -195,5 +199,16 @@ mod tests {
         assert_eq!(since_ms(json!({}), json!({ "order": 3 })), 1);
         assert_eq!(since_ms(json!({}), json!({ "trigger": "rated" })), 2);
         assert_eq!(since_ms(json!({ "on": false }), json!({})), 2);
+    }
+
+    #[test]
+    fn timed_rule_keeps_waiting_conversations_through_a_pause() {
+        let mut stored: Option<StoredAutomation> = None;
+        for (now_ms, on, since_ms) in [(1, false, 0), (2, true, 2), (3, false, 2), (4, false, 2), (5, true, 2)] {
+            let next = settings(&json!({ "trigger": "visitor_silent", "after_s": 60, "on": on }));
+            let next = StoredAutomation::replacing(stored.as_ref(), next, now_ms);
+            assert_eq!(next.since_ms, since_ms, "at {now_ms}");
+            stored = Some(next);
+        }
     }
 }

@@ -4,6 +4,7 @@
 //! Source: the IETF draft "The Idempotency-Key HTTP Header Field".
 
 use super::body::restore_body;
+use super::idempotency_holder;
 use super::redaction::{conversation_for, customer_for};
 use super::route::{Content, Route};
 use crate::app::App;
@@ -193,10 +194,15 @@ async fn begin(app: &Data<App>, bearer: &TokenHash, request: &mut ServiceRequest
     let target = request.uri().path_and_query().map_or("", |path| path.as_str());
     let fingerprint = hash(&[request.method().as_str().as_bytes(), b" ", target.as_bytes(), b"\n", &body]);
     restore_body(request, body);
-    let mut holder = [0; 16];
-    getrandom::fill(&mut holder).map_err(|_| Problem::fault("failed to generate random bytes"))?;
-    let holder = u128::from_le_bytes(holder);
-    match propose(app, MetaCommand::BeginIdempotent { key, request: fingerprint, holder }).await? {
+    let holder = idempotency_holder::generate(app.cluster.me)?;
+    let command = || MetaCommand::BeginIdempotent { key, request: fingerprint, holder };
+    let mut reply = propose(app, command()).await?;
+    if reply == MetaReply::Idempotency(IdempotencyState::InProgress)
+        && Box::pin(idempotency_holder::release_if_stopped(app, key)).await?
+    {
+        reply = propose(app, command()).await?;
+    }
+    match reply {
         MetaReply::Idempotency(IdempotencyState::New) => Ok(BeginOutcome::Go { key, holder }),
         MetaReply::Idempotency(IdempotencyState::InProgress) => {
             Err(Problem::conflict("a request with this Idempotency-Key is already in progress").of_kind("in-progress"))

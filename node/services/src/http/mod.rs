@@ -3,11 +3,13 @@
 
 pub mod body;
 pub mod body_budget;
+pub mod changes;
 pub mod connection_budget;
 pub mod cors;
 pub mod event_schema;
 pub mod extractors;
 pub mod idempotency;
+pub mod idempotency_holder;
 pub mod json_errors;
 pub mod listener;
 pub mod openapi;

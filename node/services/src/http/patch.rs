@@ -1,7 +1,7 @@
 //! The body of an update: a JSON merge patch (RFC 7396), except that an empty object clears the stored one.
 //! Invariant: a field that the body omits keeps its stored value, in nested objects too.
 
-use super::json_errors;
+use super::{changes, json_errors};
 use node_base::http::problem::Problem;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -19,7 +19,8 @@ pub struct Patch<T> {
 }
 
 impl<T> Patch<T> {
-    /// Returns `stored` with the changes. Without a stored value, omitted fields get their defaults.
+    /// Returns `stored` with the changes. Without a stored value, omitted fields get their defaults. The audit log
+    /// gets the difference.
     /// # Errors
     /// 400: a field is unknown or has the wrong type, or the result lacks a required one.
     pub fn apply<S: Serialize + DeserializeOwned>(&self, stored: Option<&S>) -> Result<S, Problem> {
@@ -30,16 +31,22 @@ impl<T> Patch<T> {
         }
         let mut merged = serde_json::to_value(stored).expect("settings are plain data");
         merge(&mut merged, &self.fields);
-        json_errors::from_value(&merged)
+        let changed: S = json_errors::from_value(&merged)?;
+        changes::record(&stored, &changed);
+        Ok(changed)
     }
 
     pub fn get(&self, name: &str) -> Option<&Value> {
         self.fields.get(name)
     }
 
-    /// Removes a field that the handler applies itself, such as a secret.
+    /// Removes a field that the handler applies itself, such as a secret. The audit log gets only its name.
     pub fn take(&mut self, name: &str) -> Option<Value> {
-        self.fields.shift_remove(name)
+        let value = self.fields.shift_remove(name)?;
+        if !changes::is_empty(&value) {
+            changes::record_without_values(name);
+        }
+        Some(value)
     }
 
     /// Drops the fields that only responses have, so that a response can be sent back.

@@ -45,8 +45,8 @@ pub enum Recipient {
 }
 
 /// Transfers the open conversation. Refused if it was closed, assigned, snoozed or queued after event `seen`.
-/// Agents can transfer their own conversations, and with `can_manage_all` also those of others. An agent can take over a
-/// conversation even when at capacity. The call is idempotent.
+/// Agents can transfer their own conversations, and with `can_manage_all` also those of others. Any agent can take over
+/// from a teammate who is away or offline. Taking over works even at capacity. The call is idempotent.
 /// # Errors
 /// The shard refused the request, or no leader responded.
 pub async fn transfer(
@@ -67,7 +67,9 @@ pub async fn transfer(
         return Ok(());
     }
     let is_own = actor.agent.is_some() && state.agent == actor.agent;
-    if !is_own && !actor.can_manage_all {
+    let is_takeover = actor.agent.is_some_and(|me| to == Recipient::Agent(me));
+    let is_allowed = is_own || actor.can_manage_all || is_takeover && is_absent(node, state.site, state.agent).await?;
+    if !is_allowed {
         let me = actor.agent.map(Party::Agent);
         let was_released_by_me = |event: &Event| matches!(event.body, EventBody::Queued { by, .. } if Some(by) == me);
         return if !matches!(to, Recipient::Agent(_)) && state.events.iter().any(was_released_by_me) {
@@ -231,6 +233,14 @@ async fn propose_to_session(node: &Arc<ClusterNode>, session: SessionId, command
 async fn propose(node: &Arc<ClusterNode>, shard: ShardId, command: Command) -> Result<(), ShardReply> {
     let reply = node.router.call(shard, ShardCall::Propose(command)).await;
     if is_refusal(&reply) { Err(reply) } else { Ok(()) }
+}
+
+/// Whether a conversation has an assignee who is away or offline.
+async fn is_absent(node: &Arc<ClusterNode>, site: SiteId, assignee: Option<AgentId>) -> Result<bool, ShardReply> {
+    let Some(agent) = assignee else { return Ok(false) };
+    let request = DeskRequest { site, only_seat: Some(agent) };
+    let desk = Box::pin(ask_leader(node, node.router.shard_of(Target::Desk(site)), &request)).await;
+    desk.map(|desk| desk.is_absent(agent)).ok_or(ShardReply::Unknown)
 }
 
 /// Whether the conversation is a ticket that this agent would keep while offline.

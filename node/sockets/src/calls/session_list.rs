@@ -87,6 +87,8 @@ pub async fn find_sessions(client: &ClusterClient, request: SessionsRequest) -> 
     // A shard whose search stopped may have more sessions with later ids, so all later ids are left for the next page.
     sessions.retain(|line: &SessionLine| next.is_none_or(|next| line.session <= next));
     sessions.sort_by_key(|line| line.session);
+    // During a failover, two nodes can respond for one shard.
+    sessions.dedup_by_key(|line| line.session);
     if sessions.len() > limit {
         sessions.truncate(limit);
         next = sessions.last().map(|line| line.session);

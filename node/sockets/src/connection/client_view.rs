@@ -53,7 +53,9 @@ pub fn client_event(
         ),
         EventBody::Assigned { agent, .. } => EventKind::Assigned { agent: *agent, name: None },
         EventBody::Closed { by, reason, .. } => {
-            let reason = some(reason).filter(|_| for_agents).map(Cow::Owned);
+            // The widget must know that a merge only moved the conversation.
+            let is_merge = *by == Party::System && reason == chat::MERGED_REASON;
+            let reason = some(reason).filter(|_| for_agents || is_merge).map(Cow::Owned);
             EventKind::Closed { by: client_party(*by, visitor), reason }
         }
         EventBody::Queued { by, .. } => EventKind::Queued { by: client_party(*by, visitor) },
@@ -102,4 +104,24 @@ fn client_attachments(session: SessionId, attachments: &[Attachment]) -> Vec<pro
     }
     let now_ms = cluster::shard::now_ms();
     attachments.iter().map(|attachment| crate::attachment_urls::for_client(session, attachment, now_ms)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn reason_for_visitor(by: Party, reason: &str) -> Option<String> {
+        let body = EventBody::Closed { by, conversation: 1, reason: reason.to_owned() };
+        let stored = proto::log::command::Event { seq: 2, ts_ms: 0, body };
+        let event = client_event(SessionId(1), VisitorId(1), &stored, false);
+        let EventKind::Closed { reason, .. } = event.kind else { panic!("the event is not a close") };
+        reason.map(Cow::into_owned)
+    }
+
+    #[test]
+    fn visitor_gets_only_the_close_reason_of_a_merge() {
+        assert_eq!(reason_for_visitor(Party::System, chat::MERGED_REASON).as_deref(), Some("merged"));
+        assert_eq!(reason_for_visitor(Party::System, "spam"), None);
+        assert_eq!(reason_for_visitor(Party::Agent(AgentId(1)), chat::MERGED_REASON), None);
+    }
 }

@@ -164,6 +164,16 @@ pub struct DeskView {
     pub closed_until_ms: Option<u64>,
 }
 
+impl DeskView {
+    /// Whether the agent is away or offline, so that any teammate can take over their chats.
+    pub fn is_absent(&self, agent: AgentId) -> bool {
+        let seat = self.seats.iter().find(|seat| seat.agent == agent);
+        seat.is_some_and(|seat| {
+            matches!(seat.state, State::Offline | State::Away) || !seat.reachable || seat.out_of_office
+        })
+    }
+}
+
 fn default_capacity() -> u32 {
     chat::limits::CAPACITY_DEFAULT
 }

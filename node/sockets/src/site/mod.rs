@@ -6,6 +6,7 @@ pub mod desk;
 pub mod disk_guard;
 pub mod hours;
 pub mod label_names;
+pub mod public_name;
 pub mod routing;
 pub mod site_clock;
 pub mod site_lists;

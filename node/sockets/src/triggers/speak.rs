@@ -5,6 +5,7 @@ use super::{Page, Rule, SiteTriggers, VisitorData};
 use crate::calls::ask::ask_leader;
 use crate::calls::sessions::{SessionRequest, SessionState, SessionView};
 use crate::connection::{Socket, VisitHistory, Who};
+use crate::site::public_name::public_name;
 use cluster::node::ClusterNode;
 use cluster::shard::now_ms;
 use node_base::shedding::{self, Work};
@@ -162,10 +163,11 @@ pub async fn speak(socket: &Arc<Socket>, name: &str) -> Result<(), NotFired> {
     if !rule.matches_visitor(&VisitorData { language, attributes: &view.attributes.visitor }) {
         return Err(NotFired::NoMatch);
     }
+    let text = render_text(&node, current.site, rule, &view).await.ok_or_else(unknown)?;
     let prompt = Prompt {
         trigger: name.to_owned(),
         name: rule.speaks_as.clone(),
-        text: render_text(&node, current.site, rule, &view),
+        text,
         again: rule.again(),
         visit: current.visit.visits.unwrap_or(0),
         team: rule.team,
@@ -178,11 +180,13 @@ pub async fn speak(socket: &Arc<Socket>, name: &str) -> Result<(), NotFired> {
     }
 }
 
-fn render_text(node: &ClusterNode, site: SiteId, rule: &Rule, view: &SessionView) -> String {
+/// `None`: the site's name cannot be read now.
+async fn render_text(node: &ClusterNode, site: SiteId, rule: &Rule, view: &SessionView) -> Option<String> {
+    let site_name = if rule.text.contains("site") { Some(Box::pin(public_name(node, site)).await?) } else { None };
     let value = |name: &str| match name {
-        "site" => node.with_meta(|state| state.sites.get(&site).map(|row| row.name.clone())).flatten(),
+        "site" => site_name.clone(),
         "agent.name" => rule.speaks_as.clone(),
         _ => view.visitor_value(name.strip_prefix("visitor.")?),
     };
-    variables::fill(&rule.text, value)
+    Some(variables::fill(&rule.text, value))
 }

@@ -51,7 +51,7 @@ pub const OPEN: [&str; 37] = [
 const NAMES: [&str; 3] = ["label", "name", "shortcut"];
 
 /// Query parameters that accept any text.
-const QUERIES: [&str; 27] = [
+const QUERIES: [&str; 28] = [
     "customers_list query user",
     "tickets_list query user",
     "knowledge_list query category",
@@ -68,6 +68,7 @@ const QUERIES: [&str; 27] = [
     "knowledge_import query file",
     "knowledge_list query after",
     "knowledge_list query q",
+    "knowledge_set query rename_to",
     "search query q",
     "search query label",
     "reports_conversations query label",
@@ -457,7 +458,7 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
         "knowledge_change" => vec![json!({ "names": ["absent"], "on": false, "category": "Orders" })],
         "knowledge_set" => vec![
             json!({ "on": false, "questions": ["Open?"], "answer": "Yes", "category": "Orders", "bots": ["custom"],
-                "actions": [{ "label": "a" }, { "note": "b" }, { "close": "c" }] }),
+                "former_names": ["Old"], "actions": [{ "label": "a" }, { "note": "b" }, { "close": "c" }] }),
             json!({ "on": false, "answer": "Yes", "source": { "name": "shop", "page": "faq.md", "title": "FAQ",
                 "headings": ["Orders"], "other_titles": ["Help"] } }),
             json!({ "on": false, "questions": ["Open?"], "answer": "Yes", "call": "main", "buttons": [{ "text": "Go", "entry": "B" }],

@@ -197,6 +197,7 @@ async fn import_resumes_after_a_node_dies_and_a_reply_joins_its_thread() -> anyh
         ["#42", "#101", "#102", "#103"].map(|number| Some(exported.get(number)?["messages"].as_array()?.len()));
     ensure!(counts == [3, 5, LONG as usize, 5].map(Some), "{counts:?} {errors}");
     ensure!(!errors.contains("without --mailbox"), "{errors}");
+    ensure!(exported["#42"]["mailbox"] == MAILBOX, "{}", exported["#42"]);
 
     let head = format!("From: noa@home.example\r\nTo: {MAILBOX}\r\nSubject: Re: My parcel");
     let reply =

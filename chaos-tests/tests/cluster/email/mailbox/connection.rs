@@ -8,7 +8,7 @@ use std::sync::Arc;
 use tokio::io::AsyncWriteExt;
 
 async fn send_test_email(mail: &MailSite) -> anyhow::Result<Value> {
-    let body = json!({ "public_url": "https://chat.shop.example", "send_email": true });
+    let body = json!({ "send_email": true });
     mail.call_ok("POST", &format!("{ACCOUNT}/test"), Some(body)).await
 }
 

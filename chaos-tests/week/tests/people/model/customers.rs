@@ -86,9 +86,9 @@ impl Model {
         Ok(())
     }
 
-    /// The records whose addresses this one may borrow.
-    pub(super) fn possible_lenders(&self, id: Id) -> Customer {
-        let mut lenders = match id {
+    /// The records whose addresses this one may use.
+    pub(super) fn possibly_linked(&self, id: Id) -> Customer {
+        let mut linked = match id {
             Id::User(_) | Id::Sender(_) => Customer::new(),
             // The directory may still have a match that has ended.
             Id::Chat(_) if self.is_changing && self.links.groups.iter().any(|group| group.contains(&id)) => {
@@ -96,12 +96,12 @@ impl Model {
             }
             Id::Chat(_) => self.reachable(id),
         };
-        lenders.remove(&id);
-        lenders
+        linked.remove(&id);
+        linked
     }
 
     /// Whether this record certainly has a sign-in or a staff link to one with an address.
-    pub(super) fn has_lender(&self, id: Id) -> bool {
+    pub(super) fn has_linked_record(&self, id: Id) -> bool {
         let is_direct = |pair: &&[Id; 2]| pair.contains(&id) && pair.iter().all(|one| self.records[one].user.is_none());
         let merged = self.links.pairs.iter().filter(is_direct).flatten().copied();
         let mut linked = merged.chain(self.records[&id].user);

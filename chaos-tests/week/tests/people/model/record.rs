@@ -34,8 +34,12 @@ pub struct Facts {
 pub struct Record {
     /// The address that was last entered, signed or confirmed.
     stored: Option<Claim>,
-    /// The address in the latest token, or the sender's.
+    /// The sender's address.
     vouched: Option<Claim>,
+    /// The linking addresses that a token has replaced.
+    pub earlier: BTreeSet<Address>,
+    /// Every address that an agent has entered.
+    pub entered: BTreeSet<Address>,
     answers: Facts,
     page: Facts,
     plan: Option<String>,
@@ -82,7 +86,7 @@ impl Record {
         let links = self.claims().filter(|claim| claim.address == address).map(|claim| claim.links).max();
         // After a sign-in, the chat's address may be that of the computer's previous user.
         let limit = if self.user.is_some() { Certainty::Maybe } else { Certainty::Yes };
-        links.unwrap_or(Certainty::No).min(limit)
+        if self.earlier.contains(&address) { limit } else { links.unwrap_or(Certainty::No).min(limit) }
     }
 
     pub fn load_page(&mut self, page: Facts) {
@@ -97,23 +101,30 @@ impl Record {
         self.answers = answers;
     }
 
+    /// A confirmed address links once its owner has continued the chat by email.
+    pub fn answer_from(&mut self, address: Address) {
+        let is_confirmed = |claim: &&mut Claim| claim.origin == Origin::Confirmed && claim.address == address;
+        if let Some(claim) = self.stored.as_mut().filter(is_confirmed) {
+            claim.links = Certainty::Yes;
+        }
+    }
+
     pub fn enter(&mut self, address: Address, plan: String, at: u64) {
         self.stored = Some(Claim { address, origin: Origin::Agent, links: Certainty::Yes, at });
+        self.entered.insert(address);
         self.markers.push(plan.clone());
         self.plan = Some(plan);
     }
 
     pub fn present_token(&mut self, email: Option<Address>, is_verified: bool, at: u64) {
-        // Whether a token's address still links after an agent has replaced it is a choice.
-        let links = if is_verified { Certainty::Maybe } else { Certainty::No };
-        self.vouched = email.map(|address| Claim { address, origin: Origin::Token, links, at });
-        let Some(signed) = self.vouched else { return };
-        let links = match self.stored.filter(|claim| claim.address == signed.address) {
-            Some(claim) if claim.origin == Origin::Agent => return,
-            _ if is_verified => Certainty::Yes,
-            _ => Certainty::No,
-        };
-        self.stored = Some(Claim { links, ..signed });
+        let Some(address) = email else { return };
+        if self.stored.is_some_and(|claim| claim.address == address && claim.origin == Origin::Agent) {
+            return;
+        }
+        let replaced = self.stored.filter(|claim| claim.address != address && claim.links == Certainty::Yes);
+        self.earlier.extend(replaced.map(|claim| claim.address));
+        let links = if is_verified { Certainty::Yes } else { Certainty::No };
+        self.stored = Some(Claim { address, origin: Origin::Token, links, at });
     }
 
     pub(super) fn receive_email(&mut self, address: Address, links: Certainty, at: u64) {
@@ -141,14 +152,14 @@ impl Model {
     pub fn check_details(&self, id: Id, shown: &Details) -> Checked {
         let record = &self.records[&id];
         let typed = record.typed().filter(|_| record.stored.is_none());
-        let addresses: BTreeSet<String> =
-            record.claims().map(|claim| claim.address).chain(typed).map(str::to_owned).collect();
+        let claimed = record.claims().map(|claim| claim.address).chain(record.earlier.iter().copied());
+        let addresses: BTreeSet<String> = claimed.chain(typed).map(str::to_owned).collect();
         let is_own = shown.addresses == addresses && shown.phone == record.answers.phone;
         Check::OwnDetails.require(is_own, "a session has other identifiers than it was given", (id, shown, record))?;
         let chats: Vec<&Record> = self.chats_of(id).iter().map(|chat| &self.records[chat]).collect();
         let is_right = |shown: &Option<String>, value: fn(&Record) -> Option<&String>| {
-            let is_lent = || chats.iter().any(|chat| value(chat) == shown.as_ref());
-            shown.as_ref() == value(record) || (value(record).is_none() && is_lent())
+            let is_linked = || chats.iter().any(|chat| value(chat) == shown.as_ref());
+            shown.as_ref() == value(record) || (value(record).is_none() && is_linked())
         };
         let holds = is_right(&shown.name, Record::name) && is_right(&shown.plan, |record| record.plan.as_ref());
         Check::OwnDetails.require(holds, "a session shows a wrong name or attribute", (id, shown, record))

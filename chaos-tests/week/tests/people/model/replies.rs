@@ -64,7 +64,9 @@ impl Model {
         }
         match record.own() {
             Some(own) => check.require(own == to, "a reply does not go to the session's own address", detail),
-            None => check.require(self.borrowable(id).contains(&to), "a reply goes to a forbidden address", detail),
+            None => {
+                check.require(self.linked_addresses(id).contains(&to), "a reply goes to a forbidden address", detail)
+            }
         }
     }
 
@@ -104,11 +106,11 @@ impl Model {
         match (record.own(), record.typed()) {
             (Some(own), _) => Check::Emailed.require(handled.contains(&own), "a reply is not emailed", detail),
             (None, Some(typed)) => {
-                let is_handled = self.borrowable(id).iter().chain([&typed]).any(|to| handled.contains(to));
+                let is_handled = self.linked_addresses(id).iter().chain([&typed]).any(|to| handled.contains(to));
                 Check::Emailed.require(is_handled || state.can_confirm, "a typed address has no working link", detail)
             }
             (None, None) => {
-                let holds = !self.has_lender(id) || !handled.is_empty();
+                let holds = !self.has_linked_record(id) || !handled.is_empty();
                 Check::Emailed.require(holds, "a reply is not emailed to the linked customer", detail)
             }
         }
@@ -116,12 +118,13 @@ impl Model {
 
     /// The addresses of other records that may get this one's replies. A typed address yields only to the same one, and
     /// to an agent's later correction.
-    fn borrowable(&self, id: Id) -> Vec<Address> {
+    fn linked_addresses(&self, id: Id) -> Vec<Address> {
         let record = &self.records[&id];
         let mut addresses = Vec::new();
-        for lender in self.possible_lenders(id) {
-            let former = self.former_claims.iter().filter(|(known, _)| *known == lender).map(|(_, claim)| *claim);
-            for claim in self.records[&lender].claims().chain(former) {
+        for linked in self.possibly_linked(id) {
+            addresses.extend(record.typed().filter(|typed| self.records[&linked].earlier.contains(typed)));
+            let former = self.former_claims.iter().filter(|(known, _)| *known == linked).map(|(_, claim)| *claim);
+            for claim in self.records[&linked].claims().chain(former) {
                 let is_correction = claim.origin == Origin::Agent && claim.at > record.typed_at;
                 if is_correction || record.typed().is_none_or(|typed| typed == claim.address) {
                     addresses.push(claim.address);

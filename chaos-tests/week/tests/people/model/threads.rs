@@ -23,7 +23,7 @@ pub struct Received {
 pub struct Coverage {
     pub threads: BTreeSet<Thread>,
     /// Other customers' threads in which the customer wrote.
-    pub guest_in: BTreeSet<Thread>,
+    pub participant_in: BTreeSet<Thread>,
 }
 
 impl Model {
@@ -32,15 +32,20 @@ impl Model {
         self.received.iter().filter(|email| email.is_erased == Certainty::No).cloned().collect()
     }
 
-    /// `cited` is the email's nearest ancestor.
-    pub fn receive(&mut self, email: Received, cited: Option<&Received>) -> Checked {
+    /// The addresses that an agent has entered for the thread's sender. The thread may have followed them.
+    pub fn entered_for(&self, thread: Thread) -> &BTreeSet<Address> {
+        &self.records[&Id::Sender(self.threads[&thread])].entered
+    }
+
+    /// `cited` is the email's nearest ancestor. `is_own`: the email begins a thread, or comes from its present address.
+    pub fn receive(&mut self, email: Received, cited: Option<&Received>, is_own: bool) -> Checked {
         let is_right = match cited {
             Some(cited) => email.thread == cited.thread,
             None => !self.threads.contains_key(&email.thread),
         };
         Check::Threaded.require(is_right, "an email is in the wrong thread", (&email, cited))?;
         let author = email.author;
-        let is_own = *self.threads.entry(email.thread).or_insert(author) == author;
+        self.threads.entry(email.thread).or_insert(author);
         let links = match (email.has_failed_dmarc, is_own) {
             (true, _) => Certainty::No,
             // Joining another customer's thread grants nothing.
@@ -61,14 +66,14 @@ impl Model {
         let threads: BTreeSet<Thread> = owned.map(|(thread, _)| *thread).collect();
         check.require(covered.threads == threads, "an erasure covers the wrong tickets", (customer, covered))?;
         let mut markers = Vec::new();
-        let mut guest_in = BTreeSet::new();
+        let mut participant_in = BTreeSet::new();
         for mut email in std::mem::take(&mut self.received) {
             let is_owned = threads.contains(&email.thread);
-            let is_theirs = if is_owned { Certainty::Yes } else { self.is_guest_email_of(customer, &email) };
+            let is_theirs = if is_owned { Certainty::Yes } else { self.is_participant_email_of(customer, &email) };
             if !is_owned && is_theirs > Certainty::No {
-                guest_in.insert(email.thread);
+                participant_in.insert(email.thread);
                 let is_required = is_theirs == Certainty::Yes && email.is_erased == Certainty::No;
-                let holds = !is_required || covered.guest_in.contains(&email.thread);
+                let holds = !is_required || covered.participant_in.contains(&email.thread);
                 check.require(holds, "an erasure misses an email in another customer's ticket", (customer, &email))?;
             }
             email.is_erased = email.is_erased.max(is_theirs);
@@ -78,7 +83,7 @@ impl Model {
                 self.received.push(email);
             }
         }
-        let is_limited = covered.guest_in.is_subset(&guest_in);
+        let is_limited = covered.participant_in.is_subset(&participant_in);
         check.require(is_limited, "an erasure covers a ticket without the customer", (customer, covered))?;
         self.threads.retain(|thread, _| !threads.contains(thread));
         self.forget_links(customer);
@@ -89,11 +94,11 @@ impl Model {
         Ok(markers)
     }
 
-    /// Whether an email that failed DMARC counts as theirs is a choice.
-    fn is_guest_email_of(&self, customer: &Customer, email: &Received) -> Certainty {
+    /// Whether an email counts as theirs is a choice if it failed DMARC, or the thread may have had its address.
+    fn is_participant_email_of(&self, customer: &Customer, email: &Received) -> Certainty {
         let limit = match () {
             () if self.threads[&email.thread] == email.author => Certainty::No,
-            () if email.has_failed_dmarc => Certainty::Maybe,
+            () if email.has_failed_dmarc || self.entered_for(email.thread).contains(&email.author) => Certainty::Maybe,
             () => Certainty::Yes,
         };
         customer.iter().map(|id| self.records[id].links_by(email.author)).max().unwrap().min(limit)

@@ -3,8 +3,8 @@
 //! servers, unless they could create a link for it.
 
 use super::link_routes::{LinkRoute, LinkRoutes};
-use super::{Creator, STAMP_BYTES, creators};
-use crate::members::accounts::{check_password, me, of_site};
+use super::{Creator, STAMP_BYTES, can_manage, creators};
+use crate::members::accounts::{check_not_removed, check_password, me, of_site};
 use crate::members::change_notice::ChangeNotice;
 use crate::members::people::AgentPath;
 use crate::sign_in::check_factor_confirmed;
@@ -96,7 +96,8 @@ impl AddressBook {
         let row = state.active_agent(agent).filter(|_| !is_sso_only(state, agent))?;
         self.route_for(row.role).ok()?;
         let Some(admin) = self.addresses.get(&agent)?.entered_by else { return Some(Creator::Node) };
-        creators(state, now_ms(), row).find(|creator| matches!(creator, Creator::Agent(id, _) if *id == admin))
+        creators(state, now_ms(), row.site, agent)
+            .find(|creator| matches!(creator, Creator::Agent(id, _) if *id == admin))
     }
 
     fn view(&self, state: &MetaState, agent: AgentId) -> AgentEmail {
@@ -256,9 +257,8 @@ async fn set(
 ) -> Answer<AgentEmail> {
     catch_up(&app).await;
     let (agent, admin) = (of_site(&app, &caller, &path)?, me(&caller)?);
-    let role =
-        read_meta(&app, |state| state.agents.get(&agent).filter(|_| !state.is_removed(agent)).map(|row| row.role))?;
-    if role.ok_or_else(|| Problem::not_found("no such agent"))? >= caller.role() {
+    check_not_removed(&app, agent)?;
+    if !can_manage(&app, admin, agent)? {
         let detail = "you can set the address only for someone with a lower role: for your own, use PUT /v1/me/email";
         return Err(Problem::new(StatusCode::FORBIDDEN, detail));
     }

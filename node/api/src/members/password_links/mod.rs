@@ -119,6 +119,9 @@ async fn creator_of(app: &App, agent: AgentId, credential: Credential) -> Result
         Credential::Login(login) if login.agent == agent => {
             return Err(Problem::refused("you cannot create a link for yourself: use PUT /v1/me/password"));
         }
+        Credential::Login(login) if !can_manage(app, login.agent, agent)? => {
+            return Err(Problem::refused("you can create a link only for someone with a lower role than yours"));
+        }
         Credential::Login(login) => (Creator::Agent(login.agent, login.generation), ChangedBy::Agent(login.agent)),
         Credential::Operator(hash) if hash == local_token && Some(hash) != founder_token => {
             (Creator::Node, ChangedBy::Operator)
@@ -130,6 +133,11 @@ async fn creator_of(app: &App, agent: AgentId, credential: Credential) -> Result
         return Err(Problem::refused("the agent is suspended: lift the suspension first"));
     }
     Ok((creator, by))
+}
+
+/// Whether `admin` may create a link or set the address for `agent`.
+fn can_manage(app: &App, admin: AgentId, agent: AgentId) -> Result<bool, Problem> {
+    read_meta(app, |state| state.agents.get(&admin).is_some_and(|row| state.can_manage_sign_in(row.role, agent)))
 }
 
 /// Creates a link and replaces the agent's earlier one. `address` is the stamp of the address that it is emailed to.
@@ -221,7 +229,9 @@ fn account_of<'a>(state: &'a MetaState, now_ms: u64, link: &str) -> Option<(Agen
     let agent = state.agent_of_link(now_ms, &secrets::hash_token(link))?;
     let row = state.active_agent(agent)?;
     let is_valid = match stamps_of(link) {
-        Some((given, _)) => creators(state, now_ms, row).any(|creator| stamp(state, agent, creator) == given),
+        Some((given, _)) => {
+            creators(state, now_ms, row.site, agent).any(|creator| stamp(state, agent, creator) == given)
+        }
         // An older build created this link, so its creator is unknown. It could be any admin who has lost access, and
         // it could predate a promotion.
         None => {
@@ -235,9 +245,9 @@ fn account_of<'a>(state: &'a MetaState, now_ms: u64, link: &str) -> Option<(Agen
 }
 
 /// All credentials that could create a link for this account now.
-fn creators(state: &MetaState, now_ms: u64, account: &AgentRow) -> impl Iterator<Item = Creator> {
-    let outranks = |row: &AgentRow| row.role >= AgentRole::Admin && row.role > account.role;
-    let agents = state.agents_of(account.site).filter(move |agent| state.active_agent(*agent).is_some_and(outranks));
+fn creators(state: &MetaState, now_ms: u64, site: SiteId, account: AgentId) -> impl Iterator<Item = Creator> {
+    let outranks = move |row: &AgentRow| row.role >= AgentRole::Admin && state.can_manage_sign_in(row.role, account);
+    let agents = state.agents_of(site).filter(move |agent| state.active_agent(*agent).is_some_and(outranks));
     let tokens = state.api_tokens.iter().filter(move |(_, row)| row.expires_ms.is_none_or(|at_ms| now_ms < at_ms));
     let built_in = state.cluster.iter().flat_map(|row| [row.admin_token, secrets::hash_token(&row.admin_password)]);
     let operators = tokens.map(|(hash, _)| *hash).chain(built_in).map(Creator::Operator);

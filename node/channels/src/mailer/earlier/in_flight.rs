@@ -4,6 +4,7 @@
 //! So no leader sends it again, unless this node stops or is cut off.
 
 use crate::proposals::{propose, propose_until_answered};
+use chat::limits::LEASE_MS;
 use cluster::node::ClusterNode;
 use futures_util::future::{Either, select};
 use node_base::clock::Clock;
@@ -18,8 +19,6 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
-/// How long other leaders wait for an email after its sender's last renewal.
-const LEASE_MS: u64 = 30_000;
 const RENEW_INTERVAL: Duration = Duration::from_secs(3);
 
 type Key = (SessionId, EmailKind, u64);

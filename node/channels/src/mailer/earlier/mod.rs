@@ -14,6 +14,7 @@ use super::encrypted;
 use super::transport::Transport;
 use actix_web::web::Data;
 use channels::gate::{self, Permit, Recipient};
+use chat::limits::GIVE_UP_MS;
 use chat::{EmailKey, EmailProgress, SessionView};
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
@@ -72,8 +73,6 @@ const PAUSE_MS_MIN: u64 = 4_000;
 const PAUSE_MS_MAX: u64 = 3_600_000;
 /// An email that was due this long ago and never tried is dropped: no node was sending emails then.
 const STALE_MS: u64 = 2 * 86_400_000;
-/// Attempts to send an email stop after this time.
-const GIVE_UP_MS: u64 = 86_400_000;
 /// How long a permanently failed email is kept.
 const FAILED_RETENTION_MS: u64 = 7 * 86_400_000;
 /// The maximum wait for a change to be logged.

@@ -88,6 +88,10 @@ pub struct EmailHeadersView {
     /// Whether `author` was on no earlier email of the thread. Always false in an export.
     #[schema(required = false)]
     is_new_author: bool,
+    /// Whether a teammate who is not the customer sent it from their own address. A reply does not answer it by
+    /// default. Always false in an export.
+    #[schema(required = false)]
+    is_from_teammate: bool,
     /// Whether DMARC confirms `author`.
     verified: bool,
     verification: EmailVerification,
@@ -149,11 +153,19 @@ pub async fn list(
     let account = state.as_ref().and_then(|state| accounts::find(&app, site, &state.account));
     let mut emails = emails_among(&app, site, session, &events, has_original).await?;
     if let Some((account, state)) = account.as_ref().zip(state.as_ref()) {
+        let is_listed = |of: u64| emails.iter().any(|email| email.of == Some(of));
+        let last_reply = events.iter().rev().find_map(|event| match &event.body {
+            EventBody::Headers(email) if email.from != Party::Visitor && is_listed(email.of) => Some(&email.headers),
+            _ => None,
+        });
         for event in &events {
             if let EventBody::Headers(headers) = &event.body
                 && let Some(email) = emails.iter_mut().find(|email| email.of == Some(headers.of))
             {
-                email.reply = Box::pin(audience::of_email(&app, account, state, headers, event.ts_ms)).await?;
+                email.reply =
+                    Box::pin(audience::of_email(&app, account, state, headers, event.ts_ms, last_reply)).await?;
+                email.is_from_teammate =
+                    headers.from == Party::Visitor && state.open.is_from_teammate(&headers.headers);
             }
         }
     }
@@ -267,6 +279,7 @@ impl EmailHeadersView {
             received_ms: headers.date_ms(event.ts_ms),
             author: headers.author.clone(),
             is_new_author: false,
+            is_from_teammate: false,
             verified: headers.is_verified(),
             // Filtered emails and our own are never checked.
             verification: match headers.verification.resolved(has_trusted_server && *of > 0 && is_incoming) {

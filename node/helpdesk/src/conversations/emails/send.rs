@@ -50,7 +50,7 @@ pub struct SendEmailBody {
     /// Default: the `reply.to` of the email in `reply_to`, or else the thread's contact. An email has up to 50 recipients
     /// in all.
     to: Option<Vec<String>>,
-    /// Default: the `reply.cc` of the email in `reply_to`, or else the thread's `cc`.
+    /// Default: nobody if you set `to`. Otherwise the `reply.cc` of the email in `reply_to`, or else the thread's `cc`.
     cc: Option<Vec<String>>,
     /// These recipients appear in no header.
     #[serde(default)]
@@ -136,15 +136,15 @@ async fn compose(
     let account = account.ok_or_else(|| Problem::refused("the conversation's mailbox was deleted"))?;
     let SendEmailBody { text, attachments, reply_to, subject, to, cc, bcc, signature: is_signed, .. } = body;
     Box::pin(audience::prepare_reply(app, session, &state)).await;
-    let answered = match reply_to.filter(|_| to.is_none() || cc.is_none()) {
+    let answered = match reply_to.filter(|_| to.is_none()) {
         Some(seq) => Box::pin(audience::of_message(app, &account, session, &state, seq)).await?,
         None => None,
     };
-    let (default_to, default_cc) = match answered.filter(|audience| to.as_ref().is_none_or(|to| *to == audience.to)) {
-        Some(audience) => (audience.to, audience.cc),
-        None => (vec![state.contact.clone()], state.thread.map(|thread| thread.cc).unwrap_or_default()),
+    let (to, default_cc) = match (to, answered) {
+        (Some(to), _) => (to, Vec::new()),
+        (None, Some(audience)) => (audience.to, audience.cc),
+        (None, None) => (vec![state.contact.clone()], state.thread.map(|thread| thread.cc).unwrap_or_default()),
     };
-    let to = to.unwrap_or(default_to);
     let cc = cc.unwrap_or(default_cc);
     let mut headers = recipients(account.get("address"), [to, cc, bcc]).map_err(Problem::refused)?;
     headers.subject = subject_line(&subject);

@@ -1,13 +1,16 @@
 //! Lists a customer's email addresses, each with its origin.
 //! Invariant: an address is listed once, with the claim that permits the most.
 
+use super::chats::WithChats;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_sockets::calls::meta::unexpected;
 use node_sockets::reads::known_customer::ClusterSource;
 use proto::ids::{SessionId, SiteId};
 use proto::model::claim::{Basis, Claim};
+use proto::model::customer::{SenderAddress, SessionDetails, Trust};
 use proto::model::directory::{Identifier, IdentifierKind, Tree};
+use proto::model::thread::Verification;
 use proto::version::Feature;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -18,7 +21,7 @@ pub struct CustomerAddress {
     origin: AddressOrigin,
     /// Whether the address links sessions. Otherwise it only suggests a merge.
     links: bool,
-    /// Whether the site vouches for it, or a trusted mail server has verified an email from it.
+    /// Whether the site vouches for it, or a trusted mail server has verified the newest email from it.
     verified: bool,
     /// False if the address must be confirmed first.
     receives_email: bool,
@@ -50,8 +53,18 @@ pub(super) async fn list(
     app: &App,
     site: SiteId,
     tree: &Tree,
-    claims: Vec<(SessionId, Claim)>,
+    mut claims: Vec<(SessionId, Claim)>,
 ) -> Result<Vec<CustomerAddress>, Problem> {
+    // A sender's emails, and so their verification, are in their threads.
+    for (session, claim) in claims.iter_mut().filter(|(_, claim)| matches!(claim.basis, Basis::Sender(_))) {
+        let thread = tree.members.iter().find(|member| member.session == *session).and_then(|one| one.last_thread);
+        if let Some(thread) = thread
+            && let Some(WithChats { own, .. }) = Box::pin(WithChats::read(app, site, thread)).await?
+            && verifies(&own, claim)
+        {
+            claim.basis = Basis::Sender(Verification::Passed);
+        }
+    }
     let mut addresses = strongest(site, tree, claims);
     if addresses.is_empty() || !app.cluster.has(Feature::Outbox) {
         return Ok(addresses);
@@ -65,6 +78,11 @@ pub(super) async fn list(
         address.unsubscribed = unsubscribed;
     }
     Ok(addresses)
+}
+
+fn verifies(thread: &SessionDetails, claim: &Claim) -> bool {
+    thread.trust == Trust::Verified
+        && matches!(&thread.address, Some(SenderAddress::Email(address)) if claim.is_address(address))
 }
 
 fn strongest(site: SiteId, tree: &Tree, claims: Vec<(SessionId, Claim)>) -> Vec<CustomerAddress> {
@@ -113,7 +131,20 @@ fn address_of(session: SessionId, claim: Claim) -> CustomerAddress {
 mod tests {
     use super::*;
     use proto::model::directory::{Identifiers, Member};
-    use proto::model::thread::Verification;
+
+    #[test]
+    fn thread_verifies_only_the_address_that_passed() {
+        let basis = Basis::Sender(Verification::Unknown);
+        let claim = Claim { kind: IdentifierKind::Email, text: "a@x".into(), basis, attribute: None, at_ms: 0 };
+        let thread = |trust, address: &str| SessionDetails {
+            trust,
+            address: Some(SenderAddress::Email(address.into())),
+            ..SessionDetails::default()
+        };
+        assert!(verifies(&thread(Trust::Verified, "A@x"), &claim));
+        assert!(!verifies(&thread(Trust::Verified, "b@x"), &claim));
+        assert!(!verifies(&thread(Trust::Unverified, "a@x"), &claim));
+    }
 
     #[test]
     fn only_a_sender_who_passed_the_check_is_verified() {

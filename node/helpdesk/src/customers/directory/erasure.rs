@@ -27,7 +27,7 @@ use node_sockets::site::desk::ChannelName;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{AgentRole, Command};
 use proto::model::customer::CustomerChange;
-use proto::model::directory::{DirectoryChange, IdentifierKind, Tree};
+use proto::model::directory::{DirectoryChange, DirectoryQuery, IdentifierKind, Tree};
 use proto::peer::ShardCall;
 use proto::version::Feature;
 use serde::Serialize;
@@ -90,6 +90,10 @@ pub struct ErasurePreview {
     may_remain_in_other_threads: bool,
     /// How many threads of other customers were merged into this customer's. Their emails since the merge are erased too.
     merged_from_others: usize,
+    /// Other customers who share an address or a phone number that does not link, such as an anonymous chat's. They are
+    /// not erased, unless you merge them first.
+    #[schema(value_type = Vec<String>)]
+    kept: Vec<SessionId>,
     /// Whether the customer is being erased.
     erasing: bool,
 }
@@ -104,18 +108,25 @@ async fn preview(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) 
         all().filter(|one| one.channel == ChannelName::Email).map(|one| one.session).collect();
     let mut identifiers = tree.members.iter().flat_map(|member| &member.identifiers.list);
     let has_address = identifiers.any(|one| one.kind == IdentifierKind::Email) || all().any(|one| one.email.is_some());
-    let may_remain = if app.cluster.has(Feature::GuestEmails) { !covered.guest_in.is_empty() } else { has_address };
+    let may_remain =
+        if app.cluster.has(Feature::ParticipantEmails) { !covered.participant_in.is_empty() } else { has_address };
     Ok(Json(ErasurePreview {
         sessions: all().map(|one| one.session).collect(),
         conversations: all().map(|one| one.conversations).sum(),
         open: all().filter(|one| one.state != SessionState::Closed).count(),
-        archived_threads: Box::pin(find_archived(&app, &covered.guest_in)).await?,
+        archived_threads: Box::pin(find_archived(&app, &covered.participant_in)).await?,
         linked: covered.linked,
-        other_threads: covered.guest_in,
+        other_threads: covered.participant_in,
         may_remain_in_other_threads: may_remain,
         merged_from_others: Box::pin(count_foreign_sources(&app, site, &threads)).await?,
+        kept: Box::pin(sharing_details(&app, site, tree.root())).await?,
         erasing: tree.sealed_ms.is_some(),
     }))
+}
+
+/// The other customers who share an address or a phone number with this one.
+async fn sharing_details(app: &App, site: SiteId, root: SessionId) -> Result<Vec<SessionId>, Problem> {
+    super::sessions(app, site, DirectoryQuery::Suggestions(root)).await
 }
 
 /// The threads that have archived events.
@@ -159,10 +170,14 @@ pub(crate) async fn erase_customers(
         let (_, tree) = view::root(app, site, session).await?;
         if !roots.contains(&tree.root()) {
             roots.push(tree.root());
+            result.kept.extend(Box::pin(sharing_details(app, site, tree.root())).await?);
             let members = view::read_all(app, site, members_of(&tree).into_iter().rev().collect()).await?;
             result.erased.extend(members.into_iter().map(|(member, _)| member.visitor));
         }
     }
+    result.kept.retain(|other| !roots.contains(other));
+    result.kept.sort_unstable();
+    result.kept.dedup();
     let mut running = Vec::new();
     for root in roots {
         change(app, site, DirectoryChange::Seal { root }).await?;
@@ -255,7 +270,7 @@ impl Erasure<'_> {
         if !addresses.is_empty() {
             // The record stops the emails of other customers' threads, and makes a restore repeat the next step.
             record_erasures(app, addresses.iter().copied().map(erased_address_id).collect(), seal).await?;
-            Box::pin(self.erase_guest(addresses, &covered.guest_in)).await?;
+            Box::pin(self.erase_participant(addresses, &covered.participant_in)).await?;
         }
         // One at a time, because a linked ticket may be the original of the next.
         for thread in covered.linked.iter().rev() {
@@ -270,14 +285,14 @@ impl Erasure<'_> {
         Ok(())
     }
 
-    async fn erase_guest(&self, addresses: &[u128], threads: &[SessionId]) -> Result<(), Problem> {
+    async fn erase_participant(&self, addresses: &[u128], threads: &[SessionId]) -> Result<(), Problem> {
         let Erasure { app, site, seal } = *self;
         let until_ms = now_ms().max(seal.map_or(0, |seal| seal.sealed_ms));
         if threads.is_empty() || is_lifted(app, seal).await? {
             return Ok(());
         }
         let erase = |session: SessionId| async move {
-            let change = Box::new(CustomerChange::EraseGuest { addresses: addresses.to_vec(), until_ms });
+            let change = Box::new(CustomerChange::EraseParticipant { addresses: addresses.to_vec(), until_ms });
             call_session(app, session, ShardCall::Propose(Command::Customer { session, site, change })).await.map(drop)
         };
         stream::iter(threads.iter().copied()).map(erase).buffer_unordered(BATCH_MAX).try_collect().await

@@ -116,8 +116,11 @@ async fn unmerge(app: &App, site: SiteId, session: SessionId, into: SessionId) -
     Ok(())
 }
 
+/// An email thread stands for its sender, as it does in a merge.
 async fn unlink(app: Data<App>, caller: ReqData<Caller>, path: Path<SessionPath>) -> Answer<Customer> {
-    let (Customer { session, .. }, merged_into) = read(&app, caller.site, parse_session_id(&path.session)?).await?;
+    let named = parse_session_id(&path.session)?;
+    let member = tree(&app, caller.site, named).await?.thread_of.unwrap_or(named);
+    let (Customer { session, .. }, merged_into) = read(&app, caller.site, member).await?;
     let root = tree(&app, caller.site, merged_into.unwrap_or(session)).await?.root();
     match merged_into {
         Some(into) => Box::pin(unmerge(&app, caller.site, session, into)).await?,

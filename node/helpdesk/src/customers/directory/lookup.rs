@@ -2,8 +2,9 @@
 //! Invariant: an import never updates a customer because of an address that a visitor typed, or because someone with
 //! another name has the same phone number.
 
+use super::chats::WithChats;
 use super::view::{self, listed, read_all, read_unmerged};
-use super::{if_exists, sessions, trees};
+use super::{if_exists, sessions, tree, trees};
 use crate::conversations::inbox::ask_leaders;
 use crate::customers::details::{Detail, comparable_name, derive_visitor_id, value_of};
 use node_base::http::problem::Problem;
@@ -33,10 +34,35 @@ pub async fn by_user(app: &App, site: SiteId, user: &str) -> Result<Option<Custo
     Ok(if_exists(view::customer(app, site, session).await)?.filter(|found| found.user.is_some() || found.identified))
 }
 
+/// The address at which the user of this session gets email. One that they have only typed does not count.
+pub async fn user_recipient(app: &App, site: SiteId, session: SessionId) -> Result<Option<String>, Problem> {
+    // An imported user has a second session.
+    let members = tree(app, site, session).await?.members;
+    let users = members.iter().filter(|member| member.identifiers.source == Source::User && member.session != session);
+    let users: Vec<SessionId> = users.map(|member| member.session).collect();
+    for user in [session].into_iter().chain(users) {
+        let claims = WithChats::read(app, site, user).await?.map(|found| found.own.claims).unwrap_or_default();
+        if let Some(claim) = chat::recipient(&claims, false, &[]).filter(|claim| claim.basis.receives_email()) {
+            return Ok(Some(claim.text));
+        }
+    }
+    Ok(None)
+}
+
+/// Whether a request with this identifier updates the customer. Otherwise it adds a session that becomes their root,
+/// which must not give them another main address.
+fn is_updated(tree: &Tree, email: Option<u128>) -> bool {
+    let main = tree.members.first().and_then(|root| root.identifiers.main_address());
+    let is_further = email.zip(main).is_some_and(|(email, main)| email != main);
+    is_further || tree.members.iter().any(|member| member.identifiers.source <= Source::Added)
+}
+
 /// The customers whose address, number or label is the search text.
 pub async fn exact(app: &App, site: SiteId, text: &str) -> Result<Vec<Customer>, Problem> {
     if let Some(prefix) = label_prefix(text) {
-        let sessions = ask_leaders(app, &SessionPrefixRequest { site, prefix }).await?.concat();
+        let mut sessions = ask_leaders(app, &SessionPrefixRequest { site, prefix }).await?.concat();
+        sessions.sort_unstable();
+        sessions.dedup();
         let mut found = listed(app, site, &read_unmerged(app, site, sessions).await?, None).await?;
         found.retain(|one| one.name.is_none() && one.email.is_none());
         return Ok(found);
@@ -67,7 +93,7 @@ fn label_prefix(text: &str) -> Option<u16> {
     u16::from_str_radix(id, 16).ok().filter(|_| is_id && (labeled.is_some() || (1..4).contains(&digits)))
 }
 
-/// The one user or added customer who has the address or number among these details, and the name of that detail.
+/// The one customer to update who has the address or number among these details, and the name of that detail.
 /// `is_phone_shared`: the request gives the number to several people, so a customer without a name may be any of them.
 pub async fn find_by_contact_details(
     app: &App,
@@ -92,7 +118,7 @@ pub async fn find_by_contact_details(
                 all.all(|one| one.kind == Phone)
             });
         }
-        found.retain(|tree| tree.members[0].identifiers.source <= Source::Added);
+        found.retain(|tree| is_updated(tree, email.filter(|_| name == "email")));
         if let Some(own) = value_of(values, "name").filter(|_| name == "phone").map(comparable_name) {
             let mut roots = read_all(app, site, found.iter().map(Tree::root).collect()).await?;
             let is_only_owner = !is_phone_shared && owners.len() == 1;
@@ -162,6 +188,16 @@ fn lacks_any(tree: &Tree, session: SessionId, hashes: &[u128]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use proto::model::directory::{Identifiers, Member};
+
+    #[test]
+    fn further_address_of_a_sender_adds_no_new_root() {
+        let list = [1, 2].map(|hash| Identifier { kind: Email, hash, is_trusted: true }).to_vec();
+        let identifiers = Identifiers { source: Source::Channel, list, merged_into: None };
+        let member = Member { session: SessionId(1), parent: None, identifiers, last_thread: None, threads: 0 };
+        let tree = Tree { members: vec![member], thread_of: None, blocked_until_ms: None, sealed_ms: None };
+        assert_eq!([None, Some(1), Some(2)].map(|email| is_updated(&tree, email)), [false, false, true]);
+    }
 
     #[test]
     fn words_and_numbers_are_not_visitor_labels() {

@@ -73,7 +73,7 @@ pub(crate) async fn all_sessions(app: &App, site: SiteId, session: SessionId) ->
 
 pub(crate) async fn change(app: &App, site: SiteId, change: DirectoryChange) -> Result<(), Problem> {
     let invalid = match change {
-        DirectoryChange::Unlink { .. } => "an email thread cannot be unlinked: change its customer instead",
+        DirectoryChange::Unlink { .. } => "the customer has changed: reload and try again",
         _ => "customers with different user IDs cannot be linked",
     };
     let call = ShardCall::Propose(Command::Directory { site, change: Box::new(change) });

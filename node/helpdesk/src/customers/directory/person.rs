@@ -21,20 +21,20 @@ pub(crate) struct Person {
     /// Those of `sessions` that are other people's tickets.
     foreign: BTreeSet<SessionId>,
     /// Those of `foreign` in which the person only wrote or received emails.
-    guest_in: BTreeSet<SessionId>,
+    participant_in: BTreeSet<SessionId>,
     addresses: Vec<u128>,
 }
 
 impl Person {
     async fn of(app: &App, site: SiteId, tree: &Tree, members: &[SessionId], main: SessionId) -> Result<Self, Problem> {
         let found = Box::pin(coverage(app, site, tree, members)).await?;
-        let mut sessions = found.guest_in.clone();
+        let mut sessions = found.participant_in.clone();
         sessions.extend(found.sessions());
         sessions.retain(|session| *session != main);
         sessions.push(main);
-        let foreign = found.linked.iter().chain(&found.guest_in).copied().collect();
-        let guest_in = found.guest_in.into_iter().collect();
-        Ok(Person { site, sessions, foreign, guest_in, addresses: trusted_addresses(tree, members) })
+        let foreign = found.linked.iter().chain(&found.participant_in).copied().collect();
+        let participant_in = found.participant_in.into_iter().collect();
+        Ok(Person { site, sessions, foreign, participant_in, addresses: trusted_addresses(tree, members) })
     }
 
     pub fn has_address(&self, address: &str) -> bool {
@@ -46,8 +46,8 @@ impl Person {
         !self.foreign.contains(&session)
     }
 
-    pub fn is_guest_in(&self, session: SessionId) -> bool {
-        self.guest_in.contains(&session)
+    pub fn is_participant_in(&self, session: SessionId) -> bool {
+        self.participant_in.contains(&session)
     }
 }
 
@@ -67,7 +67,7 @@ pub(crate) async fn visitor_person(app: &App, view: &SessionView) -> Result<Pers
 /// Where the data of these members of a customer is.
 pub(super) async fn coverage(app: &App, site: SiteId, tree: &Tree, members: &[SessionId]) -> Result<Coverage, Problem> {
     let merged = merged_sessions(app, members).await?;
-    let search = match app.cluster.has(Feature::GuestEmails) {
+    let search = match app.cluster.has(Feature::ParticipantEmails) {
         true => CoverageSearch::whole(tree, members, &merged),
         false => CoverageSearch::own(members, &merged),
     };

@@ -4,10 +4,11 @@
 use super::addresses::{self, CustomerAddress};
 use super::chats::{self, WithChats};
 use super::person::members_of;
-use super::{if_exists, sessions, view};
+use super::{READS_IN_FLIGHT, if_exists, sessions, view};
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path};
 use cluster::shard::now_ms;
+use futures_util::{StreamExt, TryStreamExt, stream};
 use node_base::http::problem::Problem;
 use node_channels::accounts;
 use node_services::app::App;
@@ -99,6 +100,9 @@ pub struct ExportedCustomer {
     unverified: Vec<String>,
     /// Whether one of the customer's sessions began with a user ID.
     is_user: bool,
+    /// The email addresses of the customer's sessions, without the chats from which they signed in.
+    #[schema(required = false)]
+    addresses: Vec<CustomerAddress>,
 }
 
 /// The customer of each session. `None`: the session does not exist.
@@ -107,12 +111,31 @@ pub(crate) async fn exported_customers(
     site: SiteId,
     sessions: &[SessionId],
 ) -> Result<Vec<Option<ExportedCustomer>>, Problem> {
-    let export = |(details, tree): (Customer, Tree)| ExportedCustomer {
+    let found = view::customers_of(app, site, sessions).await?;
+    stream::iter(found).map(|found| Box::pin(exported(app, site, found))).buffered(READS_IN_FLIGHT).try_collect().await
+}
+
+async fn exported(
+    app: &App,
+    site: SiteId,
+    found: Option<(Customer, Tree)>,
+) -> Result<Option<ExportedCustomer>, Problem> {
+    let Some((details, tree)) = found else { return Ok(None) };
+    let mut claims = Vec::new();
+    for Member { session, identifiers, .. } in &tree.members {
+        if identifiers.merged_into.is_none()
+            && identifiers.main_address().is_some()
+            && let Some(member) = WithChats::read(app, site, *session).await?
+        {
+            claims.extend(member.own.claims.into_iter().map(|claim| (*session, claim)));
+        }
+    }
+    Ok(Some(ExportedCustomer {
+        addresses: addresses::list(app, site, &tree, claims).await?,
         unverified: unverified(site, &details, &tree),
         is_user: tree.members.iter().any(|member| member.identifiers.source == Source::User),
         details,
-    };
-    Ok(view::customers_of(app, site, sessions).await?.into_iter().map(|found| found.map(export)).collect())
+    }))
 }
 
 fn identity(member: &Member, details: Customer) -> CustomerIdentity {

@@ -133,8 +133,8 @@ fn parse_cursor(text: &str) -> Option<(Position, u64)> {
 async fn positions(app: &App, site: SiteId, tree: &Tree) -> Result<Vec<Position>, Problem> {
     let mut all = Vec::new();
     let covered = coverage(app, site, tree, &members_of(tree)).await?;
-    let foreign: BTreeSet<SessionId> = covered.linked.iter().chain(&covered.guest_in).copied().collect();
-    for sessions in [covered.sessions(), covered.guest_in].concat().chunks(SESSIONS_PER_READ) {
+    let foreign: BTreeSet<SessionId> = covered.linked.iter().chain(&covered.participant_in).copied().collect();
+    for sessions in [covered.sessions(), covered.participant_in].concat().chunks(SESSIONS_PER_READ) {
         let found = view::read_all(app, site, sessions.to_vec()).await?;
         all.extend(
             found

@@ -83,7 +83,7 @@ pub(super) struct Reader<'a> {
     /// or someone else's ticket.
     contact: Option<Vec<String>>,
     /// Whether it is another customer's ticket in which they only wrote or received emails.
-    is_guest: bool,
+    is_participant: bool,
     /// Whether other people take part, who may have set the thread's subject.
     is_shared: bool,
 }
@@ -91,21 +91,21 @@ pub(super) struct Reader<'a> {
 impl<'a> Reader<'a> {
     pub fn new(person: &'a Person, session: &Conversation, state: Option<EmailState>) -> Reader<'a> {
         let is_own = person.owns(session.session);
-        let is_guest = person.is_guest_in(session.session);
+        let is_participant = person.is_participant_in(session.session);
         let Some(EmailState { contact, mut former_addresses, is_side, thread, .. }) = state else {
             // An imported thread may have no mailbox.
             let contact = is_own.then(|| Vec::from_iter(session.visitor_value("email")));
-            return Reader { person, contact, is_guest, is_shared: false };
+            return Reader { person, contact, is_participant, is_shared: false };
         };
-        let is_contact = !is_guest && ((is_own && !is_side) || person.has_address(&contact));
+        let is_contact = !is_participant && ((is_own && !is_side) || person.has_address(&contact));
         let is_shared = thread.is_some_and(|thread| thread.participants.len() > 1);
         former_addresses.push(contact);
-        Reader { person, contact: is_contact.then_some(former_addresses), is_guest, is_shared }
+        Reader { person, contact: is_contact.then_some(former_addresses), is_participant, is_shared }
     }
 
     /// The additions that apply to this session. No request adds the rest of another customer's ticket.
     pub fn limit(&self, additions: Additions) -> Additions {
-        if self.is_guest { Additions::default() } else { additions }
+        if self.is_participant { Additions::default() } else { additions }
     }
 
     pub fn is_contact(&self) -> bool {
