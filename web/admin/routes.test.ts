@@ -149,6 +149,10 @@ const NO_PAGE: Record<string, readonly string[]> = {
     ...['POST /v1/visitors/experiments', 'POST /v1/visitors/conversions', 'GET /v1/sites/{site}/suggestions'],
   ],
   'programs check whether a site is open': ['GET /v1/sites/{site}'],
+  "supervisors do this in the console's team view": [
+    'PUT /v1/seats/{agent}/out-of-office',
+    'DELETE /v1/seats/{agent}/out-of-office',
+  ],
   'teammates choose their own picture in the console': ['PUT /v1/agents/{agent}/picture'],
 }
 

@@ -1,11 +1,11 @@
 import { useState } from 'preact/hooks'
-import { useWords } from '../ui/console-words.ts'
 import { formatFutureTime } from './format-time.ts'
+import { useListWords } from './list/words.ts'
 import { useDesk, useScreen } from './use-screen.ts'
 
 /** Warns of a pending password link. It cannot be dismissed, because nothing else informs the account's owner. */
 export function PasswordLinkNotice() {
-  const t = useWords()
+  const t = useListWords()
   const { desk } = useScreen()
   const { passwordLinkExpiresMs } = useDesk()
   const [hasFailed, setFailed] = useState(false)

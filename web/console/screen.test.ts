@@ -337,3 +337,18 @@ test('an open forward returns after a reload, with its recipients', async () => 
   await vi.advanceTimersByTimeAsync(500)
   expect([screen.state.side, desk.drafts.get('ticket/forward').envelope]).toEqual([open, { to: ['depot'] }])
 })
+
+test.each([
+  ['online', false],
+  ['busy', false],
+  ['away', true],
+  ['offline', true],
+] as const)('an agent takes over the live chat of a teammate who is %s: %s', async (state, can) => {
+  const { desk } = screen
+  site.add('s1', {}, { state: 'open', agent: 'a2' })
+  await show('s1')
+  const me = { ...desk.state.me, role: 'agent' } as const
+  const seats = site.desk.seats.map(seat => ({ ...seat, agent: 'a2', state }))
+  vi.spyOn(desk, 'state', 'get').mockReturnValue({ ...desk.state, me, site: { ...site.desk, seats } })
+  expect(screen.can('takeOver')).toBe(can)
+})

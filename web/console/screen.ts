@@ -14,6 +14,7 @@ import { hasRecipient } from './desk/envelope.ts'
 import { type ListEntry, type Lists, seqOf } from './desk/lists.ts'
 import {
   hasOwnership,
+  isAbsent,
   isClaimable,
   isEmailTicket,
   isReopenedByReply,
@@ -359,7 +360,8 @@ export class Screen extends Observable<ScreenState> {
       case 'takeOver':
         if (hasOwnership(this.desk.state.site) && (isTicket(view) || ticket?.visitor_left) && owner && owner !== agent)
           return true
-        return view.state === 'bot' || (isSupervisor(role) && view.state === 'open' && !isMine)
+        if (view.state === 'open' && !isMine) return isSupervisor(role) || isAbsent(this.desk.state.site, owner)
+        return view.state === 'bot'
       case 'reopen':
         return (
           view.last_agent !== null &&

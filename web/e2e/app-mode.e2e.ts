@@ -39,7 +39,7 @@ class FakeApp {
   user: string | null | undefined
   /** How many of the next tokens have expired. */
   expiredTokens = 0
-  events: { event: string; detail?: { count?: number; reason?: string } }[] = []
+  events: { event: string; detail?: { count?: number; reason?: string; url?: string } }[] = []
   /** The logins that the node has given to this device. */
   logins: { visitor: string; session: string; token: string }[] = []
 
@@ -152,10 +152,13 @@ test.each(Object.keys(BRIDGES) as (keyof typeof BRIDGES)[])('%s: commands and ev
   const session = await app.startConversation('Where is my order?')
   await app.page.getByRole('button', { name: 'Close' }).click()
   await expect.poll(() => app.count('close')).toBe(1)
-  await reply(session, 'It arrives tomorrow.')
+  const url = `${site.base}parcel`
+  await reply(session, `It arrives tomorrow: ${url}`)
   await expect.poll(() => app.unread).toBe(1)
   await app.command('open')
   await expect.poll(() => app.unread).toBe(0)
+  await app.page.getByRole('log').locator(`a[href="${url}"]`).click()
+  await expect.poll(() => app.events.find(({ event }) => event === 'link')?.detail).toEqual({ url })
   await app.command('prefill', 'Thank you')
   await expect.poll(() => app.field.inputValue()).toBe('Thank you')
   expect(['ready', 'message:sent', 'message:received'].map(event => app.count(event))).toEqual([1, 1, 1])

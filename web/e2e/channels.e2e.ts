@@ -140,7 +140,7 @@ test('an agent writes an email to a new customer', async () => {
   await agent.getByRole('button', { name: 'Edit email' }).click()
   await agent.getByRole('textbox', { name: 'Email', exact: true }).fill('ada2@example.org')
   await agent.keyboard.press('Enter')
-  await agent.getByText('On this ticket, the customer has the address ada@example.org').waitFor()
+  await agent.getByText('address was changed from ada@example.org to ada2@example.org').first().waitFor()
   await agent.getByRole('link', { name: 'View customer' }).click()
   await agent.getByRole('main', { name: 'Customers' }).getByRole('button', { name: 'Email', exact: true }).click()
   expect(await agent.getByLabel('To', { exact: true }).inputValue()).toBe('ada2@example.org')

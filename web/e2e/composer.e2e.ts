@@ -42,7 +42,8 @@ const storedRows = () =>
 
 async function open(name: string): Promise<Customer> {
   const customer = await site.customer(name)
-  await page.locator(`#row-${customer.session}`).click()
+  // The list may still be reordering, so a click at the row's position could hit its neighbor.
+  await page.locator(`#row-${customer.session}`).dispatchEvent('click')
   await page.getByRole('textbox', { name: `Reply to ${name}` }).waitFor()
   return customer
 }
@@ -161,20 +162,17 @@ test('a draft is shown after every reload', async () => {
   }
 })
 
-test('a reload names the file that must be attached again', async () => {
+test('an attached file survives a reload', async () => {
   const flo = await open('Flo')
   const notice = page.getByText('No longer attached: label.txt')
-  const attach = async () => {
-    await attachFile(page, 'drop', 'label.txt')
-    await page.getByRole('button', { name: 'Remove label.txt' }).waitFor()
-  }
-  await attach()
+  const attached = page.getByRole('button', { name: 'Remove label.txt' })
+  await attachFile(page, 'drop', 'label.txt')
+  await attached.waitFor()
   await expect.poll(storedRows).toContain('label.txt')
   expect(await notice.count()).toBe(0)
   await page.reload()
-  await notice.waitFor()
-  await attach()
-  await expect.poll(() => notice.count()).toBe(0)
+  await attached.waitFor()
+  expect(await notice.count()).toBe(0)
   await field().click()
   await send('Your label')
   await expectSent(flo, ['message: Your label [label.txt]'])

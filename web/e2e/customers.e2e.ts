@@ -188,12 +188,13 @@ test('an agent adds, edits and removes addresses, and vouches for a typed one', 
   await enter('kit@home.example')
   await dialog().getByText('kit@home.example belongs to another customer, Kit').waitFor()
   expect(await customerOf(session)).toMatchObject({ session, email: 'cleo@home.example' })
+  await dialog().getByText("This customer's name and main address are kept.").waitFor()
   await button('Merge customers').click()
-  await page.waitForURL(url => !url.hash.includes(session))
+  await row('kit@home.example').waitFor()
+  expect(await customerOf(session)).toMatchObject({ session, email: 'cleo@home.example' })
   await page.getByRole('button', { name: /^Unlink / }).click()
-  await page.waitForURL(`**#customers/${session}`)
+  await row('kit@home.example').waitFor({ state: 'detached' })
   await row('cleo@home.example').waitFor()
-  expect(await row('kit@home.example').count()).toBe(0)
 })
 
 test('an imported customer is linked to a visitor, unlinked, and erased as one person', async () => {

@@ -12,7 +12,7 @@ beforeAll(() => site.start())
 afterAll(() => site.stop())
 
 test('a lower role is not offered for a colleague with the same role', async () => {
-  await site.api('POST', 'agents', { name: 'olive', role: 'owner' })
+  await site.cluster.agent('olive', 'owner')
   await site.api('POST', 'agents', { name: 'adam', role: 'admin' })
   const page = await site.logIn('/desk/admin/#people')
   const dialog = page.getByRole('dialog')
@@ -28,13 +28,14 @@ test('a lower role is not offered for a colleague with the same role', async () 
   }
 })
 
-test('a password link is offered only for an active teammate with a lower role', async () => {
-  await site.api('POST', 'agents', { name: 'oscar', role: 'owner' })
+test('a password link is offered only for a lower role, or an invited peer', async () => {
+  await site.cluster.agent('oscar', 'owner')
+  await site.api('POST', 'agents', { name: 'ivy', role: 'owner' })
   await site.api('POST', 'agents', { name: 'alice', role: 'admin' })
   const { agent } = await site.api<{ agent: string }>('POST', 'agents', { name: 'sue' })
   await site.api('PUT', `agents/${agent}/suspended`, { suspended: true })
   const page = await site.logIn('/desk/admin/#people')
-  for (const [name, links] of Object.entries({ alice: 1, oscar: 0, sue: 0, fern: 0 })) {
+  for (const [name, links] of Object.entries({ alice: 1, ivy: 1, oscar: 0, sue: 0, fern: 0 })) {
     await page.getByRole('button', { name: `More actions for ${name}` }).click()
     await page.getByRole('menuitem', { name: 'Sign out on all devices' }).waitFor()
     await expect

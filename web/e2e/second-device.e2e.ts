@@ -79,7 +79,7 @@ async function expectAnswerByEmail(session: string, address: string): Promise<vo
   const confirmed = await fetch(site.base + (await find(/v1\/confirm\/\S+/)), { method: 'POST' })
   expect(confirmed.status).toBe(200)
   await find(/It ships on Monday/)
-  // An agent stays online for a while after disconnecting, and the next visitor would not be asked for an address.
+  // The next visitor is asked for an address only if nobody is available.
   await setStatus('away')
   await expect
     .poll(() => site.api('GET', 'sites/demo/widget'), { timeout: WITHIN_MS })
@@ -129,7 +129,15 @@ test('each chat from before a sign-in is in the history of another device, until
 
   const phone = await openShop({ identity })
   const panel = await openWidget(phone)
-  await expect.poll(() => panel.getByRole('log').textContent(), { timeout: WITHIN_MS }).toMatch(/voucher.*green/s)
+  await panel.getByRole('button', { name: 'Previous conversations' }).click()
+  const listed = panel.getByRole('listitem')
+  await expect
+    .poll(() => listed.allTextContents(), { timeout: WITHIN_MS })
+    .toEqual([expect.stringContaining('Does it come in green?'), expect.stringContaining('Do you have a voucher?')])
+  await listed.last().getByRole('button').click()
+  await panel.getByRole('log').getByText('This conversation has ended').waitFor()
+  expect(await panel.getByRole('log').textContent()).toMatch(/voucher/)
+  expect(await panel.getByRole('log').textContent()).not.toMatch(/green/)
 
   await site.api('DELETE', `customers/${chats[1]}/parent`)
   await expect
@@ -137,37 +145,39 @@ test('each chat from before a sign-in is in the history of another device, until
     .toMatchObject({ merged_into: null })
   await phone.reload()
   await openWidget(phone)
-  await panel.getByText('Do you have a voucher?').waitFor()
+  await panel.getByRole('button', { name: /Do you have a voucher/ }).waitFor()
+  expect(await panel.getByRole('button', { name: 'Previous conversations' }).count()).toBe(0)
   expect(await panel.getByText('Does it come in green?').count()).toBe(0)
   expect(await panel.getByRole('alert').count()).toBe(0)
   await phone.context().close()
 })
 
 test('a visitor corrects their address on a phone, and page data does not replace it', async () => {
-  const phone = await openShop({ facts: { email: 'ada@exmple.org' } }, { viewport: { width: 320, height: 568 } })
+  const phone = await openShop({}, { viewport: { width: 320, height: 568 } })
   const panel = await startConversation(phone)
   await writeInWidget(panel, 'Is the stove in stock?')
   const field = panel.getByLabel('Get our reply by email')
+  await field.fill('ada@exmple.org')
+  await field.press('Enter')
   const session = await sessionWith('ada@exmple.org')
-  const change = async () => {
-    await panel.getByRole('button', { name: 'More', exact: true }).click()
-    await panel.getByRole('menuitem', { name: 'Change email address' }).click()
-  }
 
-  await change()
+  await panel.getByText("We'll reply to ada@exmple.org").waitFor()
+  await panel.getByRole('button', { name: 'Change', exact: true }).click()
   expect(await field.inputValue()).toBe('ada@exmple.org')
   await field.fill('ada@example')
   await field.press('Enter')
   await panel.getByText('Enter a valid email address').waitFor()
   await field.fill('ada@example.com')
   await panel.getByRole('button', { name: 'Save' }).click()
+  await panel.getByText("We'll reply to ada@example.com").waitFor()
   await sessionWith('ada@example.com')
   await phone.setViewportSize({ width: 1280, height: 720 })
 
   await phone.reload()
   await phone.evaluate(`$everdesk.push(['update', { facts: { email: 'page@example.org' } }])`)
   await openWidget(phone)
-  await change()
+  await panel.getByRole('button', { name: 'More', exact: true }).click()
+  await panel.getByRole('menuitem', { name: 'Change email address' }).click()
   await expect.poll(() => field.inputValue(), { timeout: WITHIN_MS }).toBe('ada@example.com')
   await field.fill('ada@example.org')
   await field.press('Enter')

@@ -78,10 +78,12 @@ test("a visitor sends a message and gets an agent's reply", async () => {
   await expectAllDelivered()
 })
 
-test("a visitor's image reaches the agent", async () => {
+test("a visitor's image survives a reload, and reaches the agent", async () => {
   const choosing = page.waitForEvent('filechooser')
   await panel.getByRole('button', { name: 'Attach a file' }).click()
   await (await choosing).setFiles({ name: 'tent.png', mimeType: 'image/png', buffer: PICTURE })
+  await panel.getByRole('button', { name: 'Remove tent.png' }).waitFor()
+  await page.reload()
   await panel.getByRole('button', { name: 'Remove tent.png' }).waitFor()
   await write('This one')
   await expectAllDelivered()

@@ -12,9 +12,11 @@ export interface ChatActions {
   subscribe(listener: (state: ChatState) => void): () => void
 
   /**
-   * Sends a message. `files` are keys of `done` uploads, and `replyTo` is the seq of the message that it replies to.
+   * Sends a message. `files` are keys of uploads, and `replyTo` is the seq of the message that it replies to.
    * The message appears in `items` immediately and is sent when the network is available. Returns its key, or null if
    * it is empty or too long. The composer then keeps the text.
+   * It also returns null if a file is still uploading. The draft is then sent later, unless it changes or an upload
+   * fails. See `isSendPending`.
    */
   send(text: string, more?: { files?: readonly string[]; replyTo?: number }): string | null
   /** Sends a `failed` message again, as a new one. */

@@ -65,7 +65,6 @@ export interface AccountBackup {
 
 /** The maximum number of unsent messages. */
 const UNSENT_MAX = 500
-const TYPING_INTERVAL_MS = 1000
 const RETRY_MS = 2000
 const SITE_STALE_MS = 60_000
 const TIMER_MS_MAX = 2 ** 31 - 1
@@ -114,10 +113,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   #siteLoadedAt = 0
   #enrollment: 'wanted' | 'started' | undefined
   #greeting: Translations | undefined
-  /** The team that the host page selected, until its ID is known. */
-  #team: string | null | undefined
   #draft = ''
-  #typingTimer: ReturnType<typeof setTimeout> | undefined
   #siteTimer: ReturnType<typeof setTimeout> | undefined
   #removeWakeListener = () => {}
 
@@ -168,8 +164,11 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     }
     const online = new Online(onlineOptions, {
       onChange: () => this.#changed(),
-      onLive: event => this.#handleLiveEvent(event),
+      onLive: event => this.onLive(event),
+      loadSite: () => void this.#loadSite(),
       onUserLeft: () => this.typing(''),
+      draft: () => this.#draft,
+      send: message => this.send(message.text, message),
     })
     const savedDraft = await this.#store.get<string>(this.#draftKey).catch(() => undefined)
     // A separate statement, because the draft may be set during the read.
@@ -186,7 +185,6 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     this.#isStopped = true
     this.#removeWakeListener()
     this.#online?.stop()
-    clearTimeout(this.#typingTimer)
     clearTimeout(this.#siteTimer)
   }
 
@@ -240,6 +238,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     if (isLockedOut(this.state)) return null
     const isTooLong = new TextEncoder().encode(text).length > TEXT_BYTES_MAX
     if (isTooLong || files.length > FILES_MAX || this.#outbox.unsent.length >= UNSENT_MAX) return null
+    if (this.#online?.files.defer({ text, files, replyTo })) return null
     const attached = this.#online?.uploads.take(files) ?? []
     if (!text.trim() && !attached.length) return null
     const body: SendBody = { text }
@@ -271,10 +270,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
 
   upload(file: File): string {
     const key = randomId(12)
-    this.#withOnline(online => {
-      online.activate()
-      online.uploads.add(key, file)
-    })
+    this.#withOnline(online => online.attach(key, file))
     return key
   }
 
@@ -286,16 +282,8 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     if (draft === this.#draft) return
     this.#draft = draft
     this.#changed()
-    const flushDraft = () => {
-      this.#typingTimer = undefined
-      this.#store.write([[this.#draftKey, this.#draft || undefined]]).catch(() => {})
-      this.#online?.sendTyping(this.#draft)
-    }
-    if (draft) this.#typingTimer ??= setTimeout(flushDraft, TYPING_INTERVAL_MS)
-    else {
-      clearTimeout(this.#typingTimer)
-      flushDraft()
-    }
+    this.#store.write([[this.#draftKey, draft || undefined]]).catch(() => {})
+    this.#online?.typing()
   }
 
   get #draftKey() {
@@ -331,10 +319,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   }
 
   dismissCard(): void {
-    const { card, items } = this.state
-    const of = items.find(({ key }) => key === card?.key)?.seq
-    if (card?.kind === 'invitation' && of) this.#outbox.add({ decline: { of } })
-    this.read()
+    this.#online?.dismissCard(this.state)
   }
 
   async loadEarlier(): Promise<void> {
@@ -348,19 +333,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
 
   /** Accepts a team ID or a case-insensitive name. A name is resolved once the site's teams have loaded. */
   setTeam(team: string | null): void {
-    this.#team = team
-    this.#applyTeam()
-  }
-
-  #applyTeam() {
-    if (this.#team === undefined) return
-    const wanted = this.#team?.trim().toLowerCase() || null
-    const isId = !wanted || /^t\d+$/.test(wanted)
-    const team = isId ? wanted : this.#site.teams.find(({ name }) => name.toLowerCase() === wanted)?.team
-    if (team === undefined) return
-    this.#team = undefined
-    this.#withOnline(({ profile }) => profile.setTeam(team))
-    this.#changed()
+    this.#withOnline(online => online.setTeam(team))
   }
 
   /** Records the page that the visitor is viewing. */
@@ -439,14 +412,6 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     if (Date.now() - this.#siteLoadedAt > SITE_STALE_MS) void this.#loadSite()
   }
 
-  #handleLiveEvent(event: SessionEvent) {
-    // The assigned agent is not in the loaded list, so reload it to get their name and picture.
-    const { agents } = this.#site
-    if (event.kind === 'assigned' && agents.length && !agents.some(({ agent }) => agent === event.agent))
-      void this.#loadSite()
-    this.onLive(event)
-  }
-
   async #loadSite(init?: RequestInit): Promise<void> {
     clearTimeout(this.#siteTimer)
     this.#siteLoadedAt = Date.now()
@@ -461,7 +426,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
       if (isFirst && this.#site.hasTriggers && this.#options.isProactive !== false)
         this.#withOnline(online => online.signIn.ensureVisitor())
       if (this.#site.isBotPerPage && page !== this.#pageUrl) void this.#loadSite()
-      this.#applyTeam()
+      this.#online?.applyTeam()
       if (this.#enrollment) void this.enroll()
       this.#hasSite = true
       const opensIn = (this.#site.opens ?? 0) - Date.now()

@@ -8,7 +8,7 @@ export interface Bot {
 }
 
 export type HandoffReason =
-  'requested' | 'upset' | 'low_confidence' | 'entry' | 'timeout' | 'llm' | 'disabled' | 'taken_over'
+  'requested' | 'upset' | 'low_confidence' | 'entry' | 'timeout' | 'llm' | 'disabled' | 'taken_over' | 'needs_agent'
 
 /** How a bot answered a question, or why it handed off. Only agents receive it. */
 export interface BotRecord {

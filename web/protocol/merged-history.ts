@@ -2,9 +2,6 @@
 import { findLast, last } from '../ui/list.ts'
 import type { SessionEvent } from './frames.ts'
 
-/** A merge reaches the verified session within this time, unless a node fails. */
-const MERGE_DELAY_MS_MAX = 10_000
-
 export interface MergedHistory {
   events: readonly SessionEvent[]
   theirRead: number
@@ -32,7 +29,7 @@ export function placeHistories(events: readonly SessionEvent[], histories: reado
     const isLater = ({ kind, ts }: SessionEvent) => ts > end.ts && (!merge || kind === 'message')
     const next = events.findIndex(event => event === merge || isLater(event))
     const before = next < 0 ? events : events.slice(0, next)
-    const shown = withoutHandover(history.events, merge)
+    const shown = withoutHandover(history.events)
     // A conversation that has ended must not split one that is open.
     const continued = placed.flatMap(({ at, isOpen }) => (isOpen ? at : []))
     const start = shown.some(({ kind }) => kind === 'closed') ? startOfOpen(before, continued) : undefined
@@ -42,11 +39,9 @@ export function placeHistories(events: readonly SessionEvent[], histories: reado
 }
 
 /** Omits the event with which the merge closed a conversation. */
-function withoutHandover(events: readonly SessionEvent[], merge?: SessionEvent): readonly SessionEvent[] {
+function withoutHandover(events: readonly SessionEvent[]): readonly SessionEvent[] {
   const end = findLast(events, ({ kind }) => kind === 'closed' || kind === 'message')
-  const isHandover = end?.kind === 'closed' && end.by?.kind === 'system'
-  const isRecent = !merge || merge.ts - (end?.ts ?? 0) < MERGE_DELAY_MS_MAX
-  return isHandover && isRecent ? events.filter(event => event !== end) : events
+  return end?.reason === 'merged' ? events.filter(event => event !== end) : events
 }
 
 /** `continued` are the indexes at which another session's conversation continues. */

@@ -1,6 +1,7 @@
 // Manages all communication with the nodes. It is loaded after the first render, which does not need it.
 import { findLast } from '../ui/list.ts'
 import { Connection } from './connection.ts'
+import { type DraftEvents, DraftFiles } from './draft-files.ts'
 import { decryptFrame } from './end-to-end/events.ts'
 import { VisitorEncryption } from './end-to-end/visitor.ts'
 import { Fallback } from './fallback.ts'
@@ -28,6 +29,7 @@ export { userOf } from './sign-in.ts'
 
 /** Nodes accept drafts of up to 1,024 bytes. */
 const DRAFT_CHARS_MAX = 256
+const TYPING_INTERVAL_MS = 1000
 
 export interface OnlineOptions extends SignInOptions {
   siteInfo(): SiteInfo
@@ -36,10 +38,11 @@ export interface OnlineOptions extends SignInOptions {
   connect?: Connect
 }
 
-export interface OnlineEvents {
-  onChange(): void
+export interface OnlineEvents extends DraftEvents {
   /** Called for each new event in the session. */
   onLive(event: SessionEvent): void
+  /** Loads the site's settings again. */
+  loadSite(): void
   /** Called when the draft belongs to a user who has left this device. */
   onUserLeft(): void
 }
@@ -48,6 +51,7 @@ export class Online {
   readonly api: VisitorApi
   readonly profile: Profile
   readonly uploads: Uploads
+  readonly files: DraftFiles
   readonly signIn: SignIn
   session: Session | null = null
   status: ChatState['connection'] = 'idle'
@@ -63,6 +67,9 @@ export class Online {
   #isEnding = false
   #wantsHandoff = false
   #requestedBefore = 0
+  /** The team that the host page selected, until its ID is known. */
+  #team: string | null | undefined
+  #typingTimer: ReturnType<typeof setTimeout> | undefined
   #linkedChats: LinkedChats | undefined
   /** The last assignment or end of a conversation when this connection read the address. */
   #addressReadFor: string | undefined
@@ -107,6 +114,7 @@ export class Online {
       events.onChange,
       () => options.siteInfo().fileBytesMax ?? LARGE_FILE_BYTES_MAX,
     )
+    this.files = new DraftFiles(store, site, this.uploads, events)
     this.signIn = new SignIn(options, {
       api: this.api,
       profile: this.profile,
@@ -127,22 +135,24 @@ export class Online {
     const { isEncrypted } = this.#encryption
     this.#hasWaitingUploads ||= isEncrypted === undefined
     if (!this.account || isEncrypted === undefined) return null
-    return { base: this.#connection.base, token: this.account.token, isEncrypted }
+    return { base: this.#connection.base, token: this.account.token, session: this.account.session, isEncrypted }
   }
 
-  /** Restores the stored visitor, and adopts the unsent messages of closed pages. */
+  /** Restores the stored visitor, and adopts the unsent messages and files of closed pages. */
   async start(): Promise<void> {
     this.#stopNetwork = onNetworkChange(slept_ms => this.#connection.wake(slept_ms))
     const { linkToken, logIn, outbox } = this.#options
-    const ready = this.signIn.start(Promise.all([this.profile.load(), outbox.adopt(), this.#encryption.load()]))
+    const loading = [this.profile.load(), outbox.adopt(), this.files.adopt(), this.#encryption.load()]
+    const ready = this.signIn.start(Promise.all(loading))
     this.#events.onChange()
     await ready
-    if (linkToken || logIn || outbox.unsent.length) this.activate()
+    if (linkToken || logIn || outbox.unsent.length || this.uploads.list.length) this.activate()
   }
 
   stop(): void {
     this.signIn.stop()
     this.#stopNetwork()
+    clearTimeout(this.#typingTimer)
     this.profile.stop()
     this.session?.stop()
     this.#linkedChats?.stop()
@@ -163,8 +173,17 @@ export class Online {
   send: OutboxEvents['request'] = (body, onResponse) =>
     this.#connection.isReady && this.signIn.maySend && this.#encryption.gate.request(body, onResponse)
 
+  /** Called when the draft has changed. An empty one is reported immediately. */
+  typing(): void {
+    if (this.#events.draft()) this.#typingTimer ??= setTimeout(() => this.#sendTyping(), TYPING_INTERVAL_MS)
+    else this.#sendTyping()
+  }
+
   /** Agents see the draft only if the site has turned that on, and the chat is known not to be encrypted. */
-  sendTyping(text: string): void {
+  #sendTyping() {
+    clearTimeout(this.#typingTimer)
+    this.#typingTimer = undefined
+    const text = this.#events.draft()
     const isShown = this.#options.siteInfo().appearance.typing_preview && this.#encryption.isEncrypted === false
     const draft = isShown && [...text].slice(0, DRAFT_CHARS_MAX).join('')
     if (this.session) this.request('typing', { session: this.session.id, on: text !== '', ...(draft && { draft }) })
@@ -190,6 +209,7 @@ export class Online {
 
   logout(): Promise<void> {
     this.#fallback.clearStored()
+    this.files.clear()
     return this.signIn.logout()
   }
 
@@ -198,11 +218,19 @@ export class Online {
     if (account?.session === this.session?.id) return
     this.session?.stop()
     const { onChange } = this.#events
-    const onLive = (event: SessionEvent) => this.#isHidden || this.#events.onLive(event)
+    const onLive = (event: SessionEvent) => this.#isHidden || this.#handleLiveEvent(event)
     const events = { request: this.request, onChange, onLive, onGap: () => this.restart() }
     this.session = account && new Session(account.session, events)
     this.#isWelcomed = false
     this.#resetLinkedChats()
+  }
+
+  #handleLiveEvent(event: SessionEvent) {
+    // The assigned agent is not in the loaded list, so reload it to get their name and picture.
+    const { agents } = this.#options.siteInfo()
+    if (event.kind === 'assigned' && agents.length && !agents.some(({ agent }) => agent === event.agent))
+      this.#events.loadSite()
+    this.#events.onLive(event)
   }
 
   #resetLinkedChats() {
@@ -224,7 +252,7 @@ export class Online {
 
   /** The next person on this device must not read or send what the previous user has not sent. */
   #discardUnsent() {
-    for (const { key } of this.uploads.list) this.uploads.cancel(key)
+    this.files.clear()
     this.#isEnding = this.#wantsHandoff = false
     this.#rating = null
     this.#events.onUserLeft()
@@ -253,6 +281,34 @@ export class Online {
     return this.api.mailTranscript(this.account?.token ?? '')
   }
 
+  setTeam(team: string | null): void {
+    this.#team = team
+    this.applyTeam()
+  }
+
+  /** Call it when the site's teams have loaded, because a name cannot be resolved before that. */
+  applyTeam(): void {
+    if (this.#team === undefined) return
+    const wanted = this.#team?.trim().toLowerCase() || null
+    const isId = !wanted || /^t\d+$/.test(wanted)
+    const team = isId ? wanted : this.#options.siteInfo().teams.find(({ name }) => name.toLowerCase() === wanted)?.team
+    if (team === undefined) return
+    this.#team = undefined
+    this.profile.setTeam(team)
+    this.#events.onChange()
+  }
+
+  attach(key: string, file: File): void {
+    this.activate()
+    this.files.add(key, file)
+  }
+
+  dismissCard({ card, items }: ChatState): void {
+    const of = items.find(({ key }) => key === card?.key)?.seq
+    if (card?.kind === 'invitation' && of) this.#options.outbox.add({ decline: { of } })
+    this.session?.markRead()
+  }
+
   end(): void {
     this.#isEnding = true
     this.runDeferred()
@@ -273,6 +329,7 @@ export class Online {
     const { session } = this
     const { outbox } = this.#options
     void this.#encryption.checkSite()
+    this.files.update()
     if (!session) return
     this.#gateTriggers()
     if (this.#isWelcomed) this.#loadRelated(session)
@@ -335,6 +392,7 @@ export class Online {
       hasEarlier: (session?.log.first ?? 1) > 1,
       isLoadingEarlier: session?.isLoading ?? false,
       uploads: this.uploads.list,
+      isSendPending: this.files.isSendPending,
       conversation,
       queue: conversation?.state === 'waiting' ? (session?.queue ?? null) : null,
       typing: session?.typing ? agentOf(session.typing) : null,

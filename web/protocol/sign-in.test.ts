@@ -150,6 +150,38 @@ test('a message that overtakes the merge follows the earlier ones', () => {
   expect(placeHistories([message, merge], [{ events: earlier, theirRead: 0 }])).toMatchObject([{ at: 0 }])
 })
 
+test('chats that the API closed just before their sign-ins stay separate and closed', async () => {
+  for (const text of ['Voucher?', 'In green?']) {
+    const laptop = await openPage()
+    await ask(laptop, text)
+    cluster.append(sessionOf(laptop), { kind: 'closed', by: { kind: 'system' } })
+    await signIn(laptop)
+  }
+  const phone = await openPage()
+  await signIn(phone)
+  expect(phone.state.conversations).toMatchObject([
+    { state: 'ended', lastText: 'Voucher?' },
+    { state: 'ended', lastText: 'In green?' },
+  ])
+})
+
+test('an agent is announced again only after another agent or an end', async () => {
+  const chat = await openPage()
+  await ask(chat, 'Hello')
+  const append = (kind: string, agent?: string) => cluster.append(sessionOf(chat), { kind, agent })
+  append('assigned', 'a1')
+  for (const agent of ['a1', 'a2', 'a1']) {
+    append('queued')
+    append('assigned', agent)
+  }
+  append('closed')
+  append('reopened')
+  append('assigned', 'a1')
+  await settle()
+  const joined = chat.state.items.flatMap(item => (item.kind === 'joined' ? [item.agent.agent] : []))
+  expect(joined).toEqual(['a1', 'a2', 'a1', 'a1'])
+})
+
 test('a chat that a timeout closed before the sign-in stays closed', async () => {
   const chat = await openPage()
   await ask(chat, 'Hello')

@@ -32,8 +32,10 @@ export interface ChatState {
   /** False once `items` begins with the first event of the session. */
   hasEarlier: boolean
   isLoadingEarlier: boolean
-  /** Selected files that are not attached to a message yet. */
+  /** Selected files that are not attached to a message yet. They survive page loads. */
   uploads: readonly Upload[]
+  /** The visitor has sent the draft, which is waiting for its uploads. */
+  isSendPending?: boolean
   /** The conversations whose first event is in `items`, oldest first. */
   conversations: readonly Conversation[]
   /** The newest conversation, open or closed. Null before the first message. */

@@ -1,5 +1,6 @@
 // Builds the timeline that views render from a session's events and the unsent entries. It is pure: the same events
 // produce the same timeline, regardless of the order in which they arrived.
+import { findLast } from '../ui/list.ts'
 import { plainTextOf } from '../ui/markdown-parser.ts'
 import { encryptionOf } from './end-to-end/events.ts'
 import type { Bot, Party, SendBody, SessionEvent, WireFile } from './frames.ts'
@@ -243,7 +244,8 @@ class TimelineBuilder {
 
   #join(agent: Agent, head: { key: string; seq: number; at: number }) {
     const last = this.#ensureOpen(head.key, head.at)
-    const isNew = last.state !== 'open' || last.agent?.agent !== agent.agent
+    const notice = findLast(this.#items, ({ kind }) => kind === 'joined' || kind === 'ended')
+    const isNew = notice?.kind !== 'joined' || notice.agent.agent !== agent.agent
     if (isNew) this.#items.push({ ...head, kind: 'joined', agent })
     Object.assign(last, { agent, state: 'open', bot: undefined })
     this.#isWithAgents = true

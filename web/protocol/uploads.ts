@@ -2,6 +2,7 @@
 import { retryAfterMs } from './api.ts'
 import type { EncryptedFile } from './end-to-end/files.ts'
 import type { WireFile } from './frames.ts'
+import { randomId } from './outbox.ts'
 import type { Upload } from './state.ts'
 import { fileInfo } from './timeline.ts'
 
@@ -13,20 +14,32 @@ const IMAGE_BYTES_MAX = 32 << 20
 /** The photo types that are shrunk when they are large, if the browser can decode them. */
 const PHOTO = /^image\/(jpe?g|png|webp|hei[cf]|avif)$/
 const RETRY_MS = 3000
+/** The URL of an uploaded file is valid for at least this long. */
+const UPLOADED_MS_MAX = 3_600_000
 /** Limits retries when a proxy rejects the file, or when shrink-photo.ts fails to load, as after an upgrade. */
 const FAILED_TRIES_MAX = 5
 const FAILURES: Record<number, Upload['failure']> = { 413: 'too_large', 422: 'quota', 507: 'storage_full' }
 
 type MutableUpload = { -readonly [K in keyof Upload]: Upload[K] }
 
+/** A file that a node has stored. Only messages in `session` can have it. */
+export interface Uploaded {
+  file: WireFile
+  session: string | undefined
+  at: number
+}
+
 interface ActiveUpload {
+  /** Each page has its own, because shrinking and encrypting produce other bytes. */
+  idempotencyKey: string
+  /** Empty if an earlier page could not store the file. */
   source: File
   /** Kept for retries, which must send the same bytes. */
   encrypted?: EncryptedFile
   view: MutableUpload
-  sent: WireFile | null
+  uploaded?: Uploaded | undefined
   request: XMLHttpRequest | null
-  retry: ReturnType<typeof setTimeout> | undefined
+  retry?: ReturnType<typeof setTimeout>
   failedTries: number
   cannotShrink?: boolean
 }
@@ -35,6 +48,8 @@ interface ActiveUpload {
 export interface UploadTarget {
   base: string
   token: string
+  /** The visitor's session, which a sign-in changes. */
+  session?: string
   /** The route for agents, which names the conversation. */
   path?: string
   isEncrypted?: boolean
@@ -57,12 +72,28 @@ export class Uploads {
   }
 
   add(key: string, file: File): void {
-    const failure = file.size === 0 ? 'empty' : null
-    const state = failure ? 'failed' : 'uploading'
-    const view: MutableUpload = { key, name: file.name, bytes: file.size, progress: 0, state, failure, file: null }
-    this.#running.set(key, { source: file, view, sent: null, request: null, retry: undefined, failedTries: 0 })
-    if (!failure) this.#start(key)
+    const { name, size: bytes } = file
+    const view: MutableUpload = { key, name, bytes, progress: 0, state: 'uploading', failure: null, file: null }
+    this.#running.set(key, { idempotencyKey: key, source: file, view, request: null, failedTries: 0 })
+    this.#start(key)
     this.#onChange()
+  }
+
+  /** Lists a file of an earlier page. `wake` uploads it again unless `uploaded` is still usable. */
+  restore({ key, name, bytes }: Pick<Upload, 'key' | 'name' | 'bytes'>, file?: File, uploaded?: Uploaded): void {
+    this.#running.set(key, {
+      idempotencyKey: randomId(12),
+      source: file ?? new File([], name),
+      view: { key, name, bytes, progress: 0, state: 'waiting', failure: null, file: null },
+      uploaded: uploaded && Date.now() - uploaded.at < UPLOADED_MS_MAX ? uploaded : undefined,
+      request: null,
+      failedTries: 0,
+    })
+    this.#onChange()
+  }
+
+  uploaded(key: string): Uploaded | undefined {
+    return this.#running.get(key)?.uploaded
   }
 
   cancel(key: string): void {
@@ -75,14 +106,16 @@ export class Uploads {
 
   /** Removes the finished uploads among `keys` and returns them, to attach to a message. */
   take(keys: readonly string[]): WireFile[] {
-    const taken = keys.flatMap(key => this.#running.get(key)?.sent ?? [])
-    for (const key of keys) if (this.#running.get(key)?.sent) this.#running.delete(key)
+    const taken = keys.flatMap(key => this.uploaded(key)?.file ?? [])
+    for (const key of keys) if (this.uploaded(key)) this.#running.delete(key)
     return taken
   }
 
-  /** Resumes waiting uploads once the visitor exists or the network is back. */
+  /** Resumes waiting uploads once the visitor exists or the network is back, and repeats those of another session. */
   wake(): void {
-    for (const [key, { view }] of this.#running) if (view.state === 'waiting') this.#start(key)
+    for (const [key, { view, uploaded }] of this.#running) {
+      if (view.state === 'waiting' || uploaded?.session) this.#start(key)
+    }
   }
 
   #start(key: string) {
@@ -91,6 +124,19 @@ export class Uploads {
     clearTimeout(upload.retry)
     const { view, source } = upload
     const target = this.#target()
+    if (upload.uploaded) {
+      if (!target) return
+      if (upload.uploaded.session === target.session) {
+        Object.assign(view, { state: 'done', progress: 1, file: fileInfo(target.base, upload.uploaded.file) })
+        return this.#onChange()
+      }
+      upload.uploaded = undefined
+      Object.assign(view, { progress: 0, file: null })
+    }
+    if (source.size === 0) {
+      Object.assign(view, { state: 'failed', failure: view.bytes ? 'refused' : 'empty' })
+      return this.#onChange()
+    }
     const ofKind = target?.isEncrypted ? FILE_BYTES_MAX : source.type.startsWith('image/') ? IMAGE_BYTES_MAX : Infinity
     const bytesMax = Math.min(this.#bytesMax(), ofKind)
     const photoBytesMax = Math.min(bytesMax, FILE_BYTES_MAX)
@@ -110,14 +156,14 @@ export class Uploads {
     upload.request = request
     request.open('POST', `${target.base}v1/${target.path ?? 'attachments'}?name=${encodeURIComponent(file.name)}`)
     request.setRequestHeader('Authorization', `Bearer ${target.token}`)
-    request.setRequestHeader('Idempotency-Key', key)
+    request.setRequestHeader('Idempotency-Key', upload.idempotencyKey)
     request.upload.onprogress = ({ loaded, total }) => {
       view.progress = total ? loaded / total : 0
       this.#onChange()
     }
     request.onloadend = () => {
       if (this.#running.get(key) !== upload || upload.request !== request) return
-      this.#handleResponse(upload, request, target.base)
+      this.#handleResponse(upload, request, target)
       this.#onChange()
     }
     request.send(file)
@@ -158,7 +204,7 @@ export class Uploads {
     upload.retry = setTimeout(() => this.#start(upload.view.key), retryAfter_ms ?? RETRY_MS)
   }
 
-  #handleResponse(upload: ActiveUpload, request: XMLHttpRequest, base: string) {
+  #handleResponse(upload: ActiveUpload, request: XMLHttpRequest, { base, session }: UploadTarget) {
     const { view } = upload
     // An HTML page comes from a captive portal, which is temporary, or from a proxy that always rejects the file.
     const isHtml = request.getResponseHeader('Content-Type')?.startsWith('text/html')
@@ -170,10 +216,13 @@ export class Uploads {
     if (status === 200) {
       const stored = JSON.parse(request.responseText) as WireFile
       const { encrypted, source } = upload
-      upload.sent = encrypted
+      const file = encrypted
         ? { ...stored, name: source.name, type: source.type, bytes: source.size, key: encrypted.key }
         : stored
-      Object.assign(view, { state: 'done', progress: 1, file: fileInfo(base, upload.sent) })
+      upload.uploaded = { file, session, at: Date.now() }
+      Object.assign(view, { state: 'done', progress: 1, file: fileInfo(base, file) })
+      // The visitor may have signed in during the upload.
+      if (session) this.#start(view.key)
     } else if (status === 429) {
       this.#retryLater(upload, retryDelayMs(request.responseText))
     } else if (status === 0 || status === 409 || (status >= 500 && !FAILURES[status])) {

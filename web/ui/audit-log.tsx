@@ -1,7 +1,8 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
+import { describeChanges, type NameOf, splitTarget } from './audit/changes.ts'
 import { Filters, matchesFilter, NO_FILTER } from './audit/filters.tsx'
 import { actionsOf, type Read, readBefore, seqAt } from './audit/read.ts'
-import { actorName, customerToReview, type Entry, type NameOf, outcomeOf, sentenceOf } from './audit/sentence.ts'
+import { actorName, customerToReview, type Entry, outcomeOf, sentenceOf } from './audit/sentence.ts'
 import { SUBJECTS, type Topic } from './audit/subjects.ts'
 import './audit-log.css'
 import { useSharedWords } from './shared-words.ts'
@@ -52,7 +53,8 @@ export function AuditLog({
   const current = loaded?.until === until ? loaded : null
   const endMs = until ? new Date(`${until}T23:59:59.999`).getTime() + 1 : Infinity
   const actions = useMemo(() => actionsOf(current?.entries ?? []), [current])
-  const describe = (entry: Entry) => sentenceOf(entry, nameOf, t)
+  const changesOf = (entry: Entry) => describeChanges(entry, nameOf, t.language).join(' · ')
+  const describe = (entry: Entry) => `${sentenceOf(entry, nameOf, t)} ${changesOf(entry)}`
   const found = actions.filter(entry => entry.ts_ms < endMs && matchesFilter(entry, filter, () => describe(entry)))
   const needsMore =
     !current ||
@@ -102,7 +104,8 @@ export function AuditLog({
             <Row
               key={entry.seq}
               entry={entry}
-              sentence={describe(entry)}
+              sentence={sentenceOf(entry, nameOf, t)}
+              changes={changesOf(entry)}
               time={time.format(entry.ts_ms)}
               customerUrl={customerUrl}
             />
@@ -125,11 +128,12 @@ export function AuditLog({
 interface RowProps {
   entry: Entry
   sentence: string
+  changes: string
   time: string
   customerUrl: AuditLogProps['customerUrl']
 }
 
-function Row({ entry, sentence, time, customerUrl }: RowProps) {
+function Row({ entry, sentence, changes, time, customerUrl }: RowProps) {
   const t = useSharedWords()
   const outcome = outcomeOf(entry)
   const session = customerToReview(entry)
@@ -142,11 +146,12 @@ function Row({ entry, sentence, time, customerUrl }: RowProps) {
             {outcome !== 'done' && (
               <span class={outcome === 'unknown' ? 'tag' : 'tag warn'}>{t(`audit.outcome_${outcome}`)}</span>
             )}
+            {changes && <small class="muted">{changes}</small>}
           </span>
           <span class="muted numeric">{[time, entry.address].filter(Boolean).join(' · ')}</span>
         </summary>
         <code class="muted">
-          {entry.method} {entry.target} {entry.status > 0 && `→ ${entry.status}`}
+          {entry.method} {splitTarget(entry.target).request} {entry.status > 0 && `→ ${entry.status}`}
         </code>
       </details>
       {session && customerUrl && (

@@ -20,7 +20,7 @@ export async function fetchErasureText(api: Pick<SiteApi, 'get'>, session: strin
   const shown = names.length > NAMES_MAX ? [...names.slice(0, NAMES_MAX), '…'] : names
   const [comma, space] = t.language === 'zh-CN' ? ['、', ''] : [', ', ' ']
   const numbers = await fetchNumbers(api, [preview.linked, preview.other_threads, preview.archived_threads])
-  const tickets = (key: 'linked' | 'guest' | 'archived', sessions: readonly string[]) => {
+  const tickets = (key: 'linked' | 'participant' | 'archived', sessions: readonly string[]) => {
     const known = sessions.flatMap(each => numbers.get(each) ?? [])
     const list = (known.length < sessions.length ? [...known, '…'] : known).join(comma)
     const text = known.length > 0 ? t('erasure.numbers', { numbers: list }) : ''
@@ -32,7 +32,7 @@ export async function fetchErasureText(api: Pick<SiteApi, 'get'>, session: strin
     tickets('linked', preview.linked),
     preview.open > 0 && t('erasure.open', { n: preview.open }),
     preview.merged_from_others > 0 && t('erasure.merged', { n: preview.merged_from_others }),
-    tickets('guest', preview.other_threads),
+    tickets('participant', preview.other_threads),
     tickets('archived', preview.archived_threads),
     preview.may_remain_in_other_threads && t('erasure.other_threads'),
     profile?.suggestions.length !== 0 && t('erasure.kept'),

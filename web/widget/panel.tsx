@@ -78,6 +78,9 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
     const timer = setTimeout(() => ConversationScreen.preload(), 300)
     return () => clearTimeout(timer)
   }, [])
+  useEffect(() => {
+    if (isOpen) import('./preload.ts').catch(() => {})
+  }, [isOpen])
 
   const onClose = () => host.close()
   const onBack = () => navigate({ name: 'home' })

@@ -5,6 +5,7 @@ import { resolveUrl } from '../../protocol/api.ts'
 import { ErrorMessage, SaveIndicator } from '../components/feedback.tsx'
 import { CheckboxGroup, Switch, TextField } from '../components/form.tsx'
 import { AsyncContent, SectionTitle } from '../components/section.tsx'
+import { allOrNothing } from '../site/all-or-nothing.ts'
 import { slowRequest } from '../site/slow-request.ts'
 import { useAction, useResource, useSite, useUnsavedWarning } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
@@ -51,8 +52,13 @@ function Editor({ published, etag }: { published: AppearanceSettings; etag: stri
     setLogo(null)
   }
   const save = async () => {
-    if (logo) await slowRequest(site, 'PUT', `${PATH}/logo`, logo.file)
-    await site.write('PUT', PATH, replacing(published, withoutEmptyTexts(settings)), { etag })
+    const next = withoutEmptyTexts(settings)
+    await allOrNothing(site, [PATH], async undo => {
+      await site.write('PUT', PATH, replacing(published, next), { etag, changes: [] })
+      undo('PUT', PATH, replacing(next, published))
+      // The logo is saved last, because the previous file cannot be restored.
+      if (logo) await slowRequest(site, 'PUT', `${PATH}/logo`, logo.file)
+    })
     discard()
   }
   const publish = async () => {

@@ -6,6 +6,7 @@ import { SectionTitle } from '../components/section.tsx'
 import { stepWarnings } from '../replies/step-warnings.ts'
 import { describeAction } from '../replies/steps.tsx'
 import { conditionWarnings } from '../routing/condition-warnings.ts'
+import { describeCondition } from '../routing/conditions.tsx'
 import { useConditionWords } from '../routing/words.ts'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { draftOf, examples, pathOf, type Rule } from './rule.ts'
@@ -102,13 +103,14 @@ function Summary({ rule, context, isSaved }: { rule: Rule; context: RuleContext;
     ruleWarnings(draft, context, t),
   ].flat()
   const period = rule.after_s ? ` (${formatPeriod(rule.after_s, t.locale)})` : ''
+  const conditions = draft.rows.map(row => describeCondition(row, context.facts, tCondition))
   const actions = rule.actions.map(action => describeAction(action, tCondition, context.targets))
   return (
     <>
       <b dir="auto">{rule.name}</b>{' '}
       {isSaved && warnings.length > 0 && <span class="tag warn">{tCondition('condition.has_warnings')}</span>}
       <span class="truncate" dir="auto">
-        {[t(`automation.${rule.trigger}`) + period, ...actions].join(' · ')}
+        {[t(`automation.${rule.trigger}`) + period, ...conditions, ...actions].join(' · ')}
       </span>
     </>
   )

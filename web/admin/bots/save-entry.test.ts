@@ -21,15 +21,9 @@ it('never overwrites another entry', async () => {
   expect(writes()).toEqual([])
 })
 
-it('does not report a renamed entry as similar to itself', async () => {
+it('renames an entry with one request', async () => {
   expect(await saveEntry(site, entry('Exchanges'), 'Returns')).toMatchObject({ name: 'Exchanges', similar: [] })
-  expect(writes()).toEqual(['PUT knowledge/Exchanges', 'DELETE knowledge/Returns'])
-})
-
-it('keeps the old entry if the new one is rejected', async () => {
-  api.writeErrors['knowledge/Exchanges'] = { status: 400, detail: 'the answer must not be empty' }
-  await expect(saveEntry(site, entry('Exchanges'), 'Returns')).rejects.toThrow('400')
-  expect(writes()).toEqual([])
+  expect(writes()).toEqual(['PUT knowledge/Returns'])
 })
 
 it('keeps an entry whose name changes only in case', async () => {

@@ -4,7 +4,7 @@ import { entryPath } from './entry.ts'
 import type { Entry, SavedEntry } from './types.ts'
 
 /**
- * Saves an entry, and removes it under `oldName` if it was renamed. `oldName` is null for a new entry.
+ * Saves an entry, and renames it if its name is not `oldName`. `oldName` is null for a new entry.
  * Returns null without saving if another entry has the name, because a PUT would replace that entry.
  */
 export async function saveEntry(
@@ -12,20 +12,10 @@ export async function saveEntry(
   { name, ...body }: Entry,
   oldName: string | null,
 ): Promise<SavedEntry | null> {
-  const put = () => site.api.write<SavedEntry>('PUT', entryPath(name), body)
   const existingName = name === oldName ? name : await storedName(site, name)
   if (existingName !== null && existingName !== oldName) return null
-  try {
-    let saved = await put()
-    if (oldName !== null && oldName !== name) {
-      await site.api.write('DELETE', entryPath(oldName))
-      // Only the case has changed. The API ignores case and keeps the first spelling, so the entry is created again.
-      if (existingName !== null) saved = await put()
-    }
-    return { ...saved, similar: saved.similar.filter(({ entry }) => entry !== oldName) }
-  } finally {
-    await site.refresh(['knowledge'])
-  }
+  const query = oldName !== null && oldName !== name ? `?rename_to=${encodeURIComponent(name)}` : ''
+  return site.write<SavedEntry>('PUT', entryPath(oldName ?? name) + query, body, { changes: ['knowledge'] })
 }
 
 async function storedName(site: Site, name: string): Promise<string | null> {

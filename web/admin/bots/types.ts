@@ -19,7 +19,7 @@ export type Evaluation = SiteResponse<'BotEvaluation'>
 export type BotReport = SiteResponse<'BotReport'>
 
 /** The fields of an entry that a node omits while they have their default values. */
-type OptionalField = 'source' | 'public' | 'agents_only' | 'category' | 'ask' | 'call' | 'buttons'
+type OptionalField = 'former_names' | 'source' | 'public' | 'agents_only' | 'category' | 'ask' | 'call' | 'buttons'
 type AsSent<Response> = Omit<Response, OptionalField> & Pick<SiteSchema<'KnowledgeEntry'>, OptionalField>
 
 export type SavedEntry = AsSent<SiteResponse<'SavedEntry'>>

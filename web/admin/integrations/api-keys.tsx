@@ -7,6 +7,7 @@ import { FirstStep } from '../components/first-step.tsx'
 import { CheckboxGroup, SelectField, TextField } from '../components/form.tsx'
 import { AsyncContent, SectionTitle } from '../components/section.tsx'
 import { Sheet } from '../components/sheet.tsx'
+import { useNames } from '../people/people-data.ts'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { isBroad, SCOPES } from './scopes.ts'
@@ -21,6 +22,8 @@ export function ApiKeys() {
   const resource = useResource<SiteResponse<'Keys'>>('keys')
   const [opened, open] = useState<'new' | { secret: string } | null>(null)
   const { act, problem } = useAction()
+  const people = useNames()
+  const nameOf = (agent: string) => people.find(each => each.agent === agent)?.name ?? agent
   const date = (time_ms: number) => new Intl.DateTimeFormat(t.locale, { dateStyle: 'medium' }).format(time_ms)
   const revoke = async (name: string) => {
     const question = { title: t('api_key.revoke_confirm', { name }), text: t('api_key.revoke_warning') }
@@ -44,7 +47,7 @@ export function ApiKeys() {
           <>
             {keys.length === 0 && <FirstStep feature="api_keys" addLabel="api_key.new" onAdd={() => open('new')} />}
             <ul class="rows">
-              {keys.map(({ name, scopes, created_ms, expires_ms, expired }) => (
+              {keys.map(({ name, scopes, created_ms, created_by, expires_ms, expired }) => (
                 <li key={name}>
                   <div>
                     <b>{name}</b> {expired && <span class="tag warn">{t('api_key.expired')}</span>}{' '}
@@ -54,6 +57,9 @@ export function ApiKeys() {
                         ? t('api_key.expires_on', { day: date(expires_ms) })
                         : t('api_key.created_on', { day: date(created_ms) })}
                     </span>
+                    {created_by && (
+                      <span class="truncate muted">{t('api_key.created_by', { name: nameOf(created_by) })}</span>
+                    )}
                     <span class="truncate">{scopes.join(', ')}</span>
                     {scopes.some(isBroad) && <p class="hint error">{t('api_key.broad_hint')}</p>}
                   </div>

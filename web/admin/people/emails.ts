@@ -1,10 +1,8 @@
 // Teammates' email addresses, and password links sent to them.
 import type { SiteResponse } from '../../api/schemas.ts'
-import type { Role } from '../../api/types.ts'
 import type { Site } from '../site/site.ts'
 import { slowRequest } from '../site/slow-request.ts'
 import { useResource } from '../site/use-site.ts'
-import { rankOf } from './people-data.ts'
 
 const PATH = 'agent-emails'
 
@@ -12,12 +10,6 @@ export function useEmails() {
   const { can_send = false, emails = [] } = useResource<SiteResponse<'AgentEmails'>>(PATH).value ?? {}
   return { canSend: can_send, emails: new Map(emails.map(entry => [entry.agent, entry])) }
 }
-
-/** Password links are sent to this address, so users can set it only for teammates with a lower role. */
-export const canSetEmail = (site: Site, role: Role) => rankOf(role) < rankOf(site.role)
-
-export const saveEmail = (site: Site, agent: string, email: string, changes = [PATH]) =>
-  site.write('PUT', `agents/${agent}/email`, { email: email.trim() || null }, { changes })
 
 /** A link that the admin has to pass on. `notEmailed` is the node's reason, in English, if emailing it failed. */
 export interface LinkToCopy {

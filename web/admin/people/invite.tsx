@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks'
-import type { SiteResponse } from '../../api/schemas.ts'
 import { Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { canSetEmail, emailLink, type LinkToCopy, saveEmail, useEmails } from './emails.ts'
+import { addTeammate, createLink } from './add-teammate.ts'
+import { emailLink, type LinkToCopy, useEmails } from './emails.ts'
 import { type Desk, parseList } from './people-data.ts'
 import { type SeatDraft, SeatFields } from './seat-fields.tsx'
 
@@ -32,29 +32,22 @@ export function Invite({ onClose, onLink, onSent }: Props) {
   const [email, setEmail] = useState('')
   const [wantsEmail, setWantsEmail] = useState(true)
   const { canSend } = useEmails()
-  const hasEmail = canSetEmail(site, draft.role) && email.trim() !== ''
+  const hasEmail = email.trim() !== ''
   const isEmailed = hasEmail && canSend && wantsEmail
-  // If a later request fails, the account already exists, so a retry repeats only the remaining requests.
-  const [created, setCreated] = useState<{ agent: string; name: string } | null>(null)
   const invite = async () => {
-    let agent = created?.name === name ? created.agent : null
-    if (!agent) {
-      agent = (await site.write<SiteResponse<'MadeAgent'>>('POST', 'agents', { name: name.trim(), role: draft.role }))
-        .agent
-      setCreated({ agent, name })
+    const { role, teams, capacity, skills } = draft
+    const seat = { teams, skills: parseList(skills), ...(capacity !== '' && { capacity: Number(capacity) }) }
+    const teammate = { name: name.trim(), displayName: displayName.trim(), email: email.trim(), role, seat }
+    let link: LinkToCopy | undefined
+    const keepLink = (created: LinkToCopy) => {
+      link = created
     }
-    if (displayName.trim()) await site.write('PUT', `agents/${agent}/profile`, { name: displayName.trim() })
-    if (draft.role !== 'viewer') {
-      const { teams, capacity, skills } = draft
-      const seat = { teams, skills: parseList(skills), ...(capacity !== '' && { capacity: Number(capacity) }) }
-      await site.write('PUT', `seats/${agent}`, seat, { changes: ['desk'] })
-    }
-    if (hasEmail) await saveEmail(site, agent, email)
+    await addTeammate(site, teammate, ['agents', 'desk', 'agent-emails'], async agent => {
+      if (isEmailed) await emailLink(site, agent, t.language, { onSent, onLink: keepLink })
+      else keepLink({ link: await createLink(site, agent) })
+    })
     // Waits until this sheet has closed.
-    const showLink = (link: LinkToCopy) => void setTimeout(() => onLink(link, name.trim()))
-    if (isEmailed) return emailLink(site, agent, t.language, { onSent, onLink: showLink })
-    const { link } = await site.write<SiteResponse<'MadeLink'>>('POST', `agents/${agent}/link`)
-    showLink({ link })
+    setTimeout(() => link && onLink(link, teammate.name))
   }
   return (
     <Sheet
@@ -80,16 +73,14 @@ export function Invite({ onClose, onLink, onSent }: Props) {
         value={displayName}
         onText={setDisplayName}
       />
-      {canSetEmail(site, draft.role) && (
-        <TextField
-          label={t('teammate.email')}
-          hint={t(canSend ? 'teammate.email_hint' : 'teammate.email_off')}
-          type="email"
-          maxLength={254}
-          value={email}
-          onText={setEmail}
-        />
-      )}
+      <TextField
+        label={t('teammate.email')}
+        hint={t(canSend ? 'teammate.email_hint' : 'teammate.email_off')}
+        type="email"
+        maxLength={254}
+        value={email}
+        onText={setEmail}
+      />
       {hasEmail && canSend && (
         <Switch label={t('teammate.invite_by_email')} isOn={wantsEmail} onSwitch={setWantsEmail} />
       )}

@@ -15,7 +15,17 @@ it('numbers a new team above the others, even with a wrong clock', () => {
 it('lists a team without members, unless a teammate takes its overflow', () => {
   const empty = { team: 't1', name: 'Returns', accept_s: 0, helps: true, shares: false }
   const seats = [{ ...seatOf(null, 'a1'), teams: ['t2'] }]
-  const unstaffed = (helps: boolean) => unstaffedTeams({ teams: [empty, { ...empty, team: 't2', helps }], seats })
+  const unstaffed = (helps: boolean) => unstaffedTeams({ teams: [empty, { ...empty, team: 't2', helps }], seats }, [])
   expect(unstaffed(false)).toEqual([empty])
   expect(unstaffed(true)).toEqual([])
+})
+
+it.each([
+  ['agent', false, 0],
+  ['agent', true, 1],
+  ['viewer', false, 1],
+] as const)('checks whether the only member can work: %s, suspended %s', (role, suspended, count) => {
+  const teams = [{ team: 't1', name: 'Billing', accept_s: 0, helps: false, shares: false }]
+  const seats = [{ ...seatOf(null, 'a1'), teams: ['t1'] }]
+  expect(unstaffedTeams({ teams, seats }, [{ agent: 'a1', role, suspended }])).toHaveLength(count)
 })

@@ -2,7 +2,7 @@
 
 import { peopleFrom } from '../../api/people.ts'
 import type { SiteResponse } from '../../api/schemas.ts'
-import type { Role } from '../../api/types.ts'
+import type { AgentView, Role } from '../../api/types.ts'
 import type { Site } from '../site/site.ts'
 import { useResource } from '../site/use-site.ts'
 
@@ -14,6 +14,10 @@ export type Desk = SiteResponse<'DeskView', 'teams' | 'seats' | 'queued' | 'defa
 
 export const ROLES: readonly Role[] = ['viewer', 'agent', 'supervisor', 'admin', 'owner']
 export const rankOf = (role: Role) => ROLES.indexOf(role)
+
+/** Whether the user may set a teammate's address, create their password link and lower their role. */
+export const canManage = (site: Site, { role, invited }: Pick<AgentView, 'role' | 'invited'>) =>
+  rankOf(role) < rankOf(site.role) || (role === site.role && invited)
 
 /** The capacity is known only once the desk has loaded. */
 export const seatOf = (desk: Desk | null, agent: string): SeatSettings =>
@@ -27,12 +31,17 @@ export const seatOf = (desk: Desk | null, agent: string): SeatSettings =>
 
 export const seatBody = ({ capacity, teams, skills, channels }: SeatSettings) => ({ capacity, teams, skills, channels })
 
-/** The teams whose conversations stay in the queue, because they have no members and nobody takes overflow. */
+/** The teams whose conversations stay in the queue, because no member can work and nobody takes overflow. */
 export function unstaffedTeams(
   desk: { teams: readonly TeamSettings[]; seats: readonly SeatSettings[] } | null,
+  people: readonly Pick<AgentView, 'agent' | 'role' | 'suspended'>[],
 ): TeamSettings[] {
   if (!desk) return []
-  const hasMembers = ({ team }: TeamSettings) => desk.seats.some(seat => seat.teams.includes(team))
+  const absent = new Set(
+    people.filter(({ role, suspended }) => suspended || role === 'viewer').map(({ agent }) => agent),
+  )
+  const hasMembers = ({ team }: TeamSettings) =>
+    desk.seats.some(seat => seat.teams.includes(team) && !absent.has(seat.agent))
   if (desk.teams.some(team => team.helps && hasMembers(team))) return []
   return desk.teams.filter(team => !hasMembers(team))
 }
@@ -48,9 +57,9 @@ export function newTeamId(teams: readonly Pick<TeamSettings, 'team'>[], now_ms: 
   return `t${Math.max(highest + 1, Math.floor((now_ms - TEAM_IDS_SINCE_MS) / 1000))}`
 }
 
-/** Returns all teammates, with the names that other teammates see. */
+/** Returns all teammates, with the names that other teammates see. Removed ones count as suspended. */
 export function useNames() {
-  const agents = useResource<SiteResponse<'Agents'>>('agents').value?.agents ?? []
+  const agents = useResource<SiteResponse<'Agents'>>('agents?include_removed=true').value?.agents ?? []
   return peopleFrom(agents, undefined)
 }
 

@@ -39,6 +39,8 @@ export function People() {
   const desk = useResource<Desk>('desk').value
   const signIn = useResource<SiteResponse<'SignInSettings'>>('sign-in').value
   const hasFactor = ({ agent }: AgentView) => signIn?.with_second_factor.includes(agent) ?? false
+  const keys = useResource<SiteResponse<'Keys'>>('keys').value?.keys ?? []
+  const keysOf = ({ agent }: AgentView) => keys.filter(key => key.created_by === agent).map(key => key.name)
   const [opened, open] = useState<OpenSheet | null>(null)
   const [query, setQuery] = useState('')
   const { canSend, emails } = useEmails()
@@ -68,7 +70,9 @@ export function People() {
           {t('teammate.invite')}
         </button>
       </SectionTitle>
-      <Warnings texts={unstaffedTeams(desk).map(({ name }) => t('team.no_members', { name }))} />
+      <Warnings
+        texts={unstaffedTeams(desk, resource.value?.agents ?? []).map(({ name }) => t('team.no_members', { name }))}
+      />
       <ErrorMessage problem={problem} />
       <p class="confirmation" role="status">
         {sentTo && !problem && t('teammate.link_sent', { address: sentTo })}
@@ -138,6 +142,7 @@ export function People() {
                               person={person}
                               act={act}
                               hasFactor={hasFactor(person)}
+                              keys={keysOf(person)}
                               canEmail={canSend && emails.has(person.agent)}
                               onSent={setSentTo}
                               onLink={link => showLink(link, nameOf(person))}

@@ -8,7 +8,7 @@ import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { emailLink, type LinkHandlers } from './emails.ts'
 import { nameOf } from './people.tsx'
-import { rankOf } from './people-data.ts'
+import { canManage, rankOf } from './people-data.ts'
 import { useAuthWords } from './words.ts'
 
 interface Props extends LinkHandlers {
@@ -17,10 +17,12 @@ interface Props extends LinkHandlers {
   /** The teammate has an address, and the site can send email. */
   canEmail: boolean
   hasFactor: boolean
+  /** The names of the API keys that the teammate created. */
+  keys: readonly string[]
 }
 
 /** The menu of actions for a teammate's account. */
-export function PersonMenu({ person, act, canEmail, hasFactor, onLink, onSent }: Props) {
+export function PersonMenu({ person, act, canEmail, hasFactor, keys, onLink, onSent }: Props) {
   const t = useWords()
   const tAuth = useAuthWords()
   const site = useSite()
@@ -28,8 +30,7 @@ export function PersonMenu({ person, act, canEmail, hasFactor, onLink, onSent }:
   const path = `agents/${person.agent}`
   const isMe = person.agent === site.me?.agent
   const hasLowerRole = rankOf(person.role) < rankOf(site.role)
-  // The server creates links only for someone who has a lower role and is not suspended.
-  const canCreateLink = !person.suspended && hasLowerRole
+  const canCreateLink = !person.suspended && canManage(site, person)
   const createLink = async () => {
     const { link: created } = await site.write<SiteResponse<'MadeLink'>>('POST', `${path}/link`)
     onLink({ link: created })
@@ -42,10 +43,13 @@ export function PersonMenu({ person, act, canEmail, hasFactor, onLink, onSent }:
     confirmAndRun(t('teammate.suspend_confirm', { name }), t('teammate.suspend_warning'), t('teammate.suspend'), () =>
       site.write('PUT', `${path}/suspended`, { suspended: true }, { changes: ['agents', 'desk'] }),
     )
-  const remove = () =>
-    confirmAndRun(t('confirm.remove', { name }), t('teammate.remove_warning'), t('action.remove'), () =>
-      site.write('DELETE', path, undefined, { changes: ['agents', 'desk'] }),
+  const remove = () => {
+    const warning = t('teammate.remove_warning')
+    const text = keys.length > 0 ? tAuth('teammate.remove_keys', { warning, keys: keys.join(', ') }) : warning
+    return confirmAndRun(t('confirm.remove', { name }), text, t('action.remove'), () =>
+      site.write('DELETE', path, undefined, { changes: ['agents', 'desk', 'keys'] }),
     )
+  }
   const signOutEverywhere = () =>
     confirmAndRun(t('teammate.logout_confirm', { name }), t('teammate.logout_warning'), t('sign_in.sign_out'), () =>
       site.write('DELETE', `${path}/logins`),

@@ -2,12 +2,12 @@ import { useState } from 'preact/hooks'
 import type { AgentView } from '../../api/types.ts'
 import { TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
+import { allOrNothing } from '../site/all-or-nothing.ts'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { ChannelLimits } from './channel-limits.tsx'
-import { canSetEmail, saveEmail } from './emails.ts'
 import { nameOf } from './people.tsx'
-import { type Desk, parseList, seatBody, seatOf } from './people-data.ts'
+import { canManage, type Desk, parseList, seatBody, seatOf } from './people-data.ts'
 import { SeatFields } from './seat-fields.tsx'
 
 interface Props {
@@ -35,7 +35,7 @@ export function PersonSheet({ person, desk, address, onClose }: Props) {
   const hasChanged = (...names: (keyof typeof draft)[]) =>
     names.some(name => JSON.stringify(draft[name]) !== JSON.stringify(initial[name]))
   const isMe = person.agent === site.me?.agent
-  const isEmailEditable = canSetEmail(site, person.role)
+  const isEmailEditable = canManage(site, person)
   const isResetOff = isEmailEditable && Boolean(address?.email) && !address?.can_reset && !address?.sso_only
   const save = async () => {
     const question = {
@@ -46,23 +46,29 @@ export function PersonSheet({ person, desk, address, onClose }: Props) {
     }
     if (isMe && hasChanged('role') && !(await site.confirm(question))) return false
     const path = `agents/${person.agent}`
-    if (hasChanged('displayName'))
-      await site.write('PUT', `${path}/profile`, { name: draft.displayName.trim() || null })
-    // Saving an unchanged address makes password resets work again.
-    if (hasChanged('email') || isResetOff) await saveEmail(site, person.agent, draft.email)
-    if (hasChanged('capacity', 'teams', 'skills', 'channels')) {
-      const { teams, capacity, skills, channels } = draft
-      const next = { ...seat, teams, channels, capacity: Number(capacity), skills: parseList(skills) }
-      await site.write('PUT', `seats/${person.agent}`, seatBody(next), { changes: ['desk'] })
-    }
-    // The role is saved last, because users who lower their own role may lose permission for the other requests.
-    if (hasChanged('role')) {
-      await site.write('PUT', `${path}/role`, { role: draft.role }, isMe ? { changes: [] } : {})
-      if (isMe) {
-        // The new role may not have access to this page.
-        site.unsaved.clear()
-        location.reload()
+    // The new role may not have access to this page.
+    const mustReload = isMe && hasChanged('role')
+    await allOrNothing(site, mustReload ? [] : ['agents', 'desk', 'agent-emails'], async undo => {
+      const put = async (target: string, body: unknown, before: unknown) => {
+        await site.api.write('PUT', target, body)
+        undo('PUT', target, before)
       }
+      if (hasChanged('displayName'))
+        await put(`${path}/profile`, { name: draft.displayName.trim() || null }, { name: initial.displayName || null })
+      if (hasChanged('capacity', 'teams', 'skills', 'channels')) {
+        const { teams, capacity, skills, channels } = draft
+        const next = { ...seat, teams, channels, capacity: Number(capacity), skills: parseList(skills) }
+        await put(`seats/${person.agent}`, seatBody(next), seatBody(seat))
+      }
+      // Saving an unchanged address makes password resets work again.
+      if (hasChanged('email') || isResetOff)
+        await put(`${path}/email`, { email: draft.email.trim() || null }, { email: initial.email || null })
+      // The role is saved last, because a new role can take away the permission for the other requests.
+      if (hasChanged('role')) await site.api.write('PUT', `${path}/role`, { role: draft.role })
+    })
+    if (mustReload) {
+      site.unsaved.clear()
+      location.reload()
     }
     return true
   }
@@ -94,7 +100,7 @@ export function PersonSheet({ person, desk, address, onClose }: Props) {
       <SeatFields
         draft={draft}
         desk={desk}
-        isPeer={!isMe && person.role === site.me?.role}
+        isPeer={!isMe && !canManage(site, person)}
         change={part => setDraft({ ...draft, ...part })}
       />
       {draft.role !== 'viewer' && (

@@ -2,9 +2,10 @@ import { useState } from 'preact/hooks'
 import type { Person } from '../../api/types.ts'
 import { CheckboxGroup, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
+import { allOrNothing } from '../site/all-or-nothing.ts'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { type Desk, newTeamId, seatBody, seatOf, type TeamSettings } from './people-data.ts'
+import { type Desk, newTeamId, seatOf, type TeamSettings } from './people-data.ts'
 
 interface Props {
   /** For a new team, the `team` ID is empty. */
@@ -23,25 +24,36 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
   const initial = desk.seats.filter(seat => seat.teams.includes(team.team)).map(({ agent }) => agent)
   const [members, setMembers] = useState<readonly string[]>(initial)
   const change = (part: Partial<TeamSettings>) => setDraft({ ...draft, ...part })
-  const save = async () => {
-    const id = team.team || newTeamId(desk.teams, Date.now())
-    const { name, accept_s, helps, shares } = draft
-    const changes = ['desk']
-    await site.write('PUT', `teams/${id}`, { name: name.trim(), accept_s, helps, shares }, { changes: [] })
-    const changedMembers = people.filter(({ agent }) => initial.includes(agent) !== members.includes(agent))
-    for (const { agent } of changedMembers) {
-      const seat = seatOf(desk, agent)
-      const teams = members.includes(agent) ? [...seat.teams, id] : seat.teams.filter(each => each !== id)
-      await site.write('PUT', `seats/${agent}`, seatBody({ ...seat, teams }), { changes: [] })
-    }
-    await site.refresh(changes)
-  }
+  const save = () =>
+    allOrNothing(site, ['desk'], async undo => {
+      const id = team.team || newTeamId(desk.teams, Date.now())
+      const bodyOf = ({ name, accept_s, helps, shares }: TeamSettings) => ({
+        name: name.trim(),
+        accept_s,
+        helps,
+        shares,
+      })
+      await site.api.write('PUT', `teams/${id}`, bodyOf(draft))
+      if (team.team) undo('PUT', `teams/${id}`, bodyOf(team))
+      else undo('DELETE', `teams/${id}`)
+      const changedMembers = people.filter(({ agent }) => initial.includes(agent) !== members.includes(agent))
+      for (const { agent } of changedMembers) {
+        const before = seatOf(desk, agent).teams
+        const teams = members.includes(agent) ? [...before, id] : before.filter(each => each !== id)
+        await site.api.write('PUT', `seats/${agent}`, { teams })
+        undo('PUT', `seats/${agent}`, { teams: before })
+      }
+    })
   const remove = async () => {
     const question = { title: t('confirm.remove', { name: team.name }), text: t('team.remove_warning') }
     if (!(await site.confirm({ ...question, confirmLabel: t('action.remove'), cancelLabel: t('cancel') }))) return
     await site.write('DELETE', `teams/${team.team}`, undefined, { changes: ['desk', 'rules'] })
     onClose()
   }
+  const folded = (name: string) => name.trim().toLowerCase()
+  const isTaken =
+    draft.name !== team.name &&
+    desk.teams.some(each => each.team !== team.team && folded(each.name) === folded(draft.name))
   const isChanged = draft !== team || members !== initial
   return (
     <Sheet
@@ -53,6 +65,7 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
       <TextField
         label={t('common.name')}
         hint={t('team.name_hint')}
+        error={isTaken ? t('common.name_taken') : undefined}
         required
         maxLength={80}
         value={draft.name}

@@ -23,6 +23,7 @@ export function Teams() {
   const t = useWords()
   const resource = useResource<Desk>('desk')
   const people = useNames()
+  const isActive = (agent: string) => !people.some(each => each.agent === agent && each.suspended)
   const [opened, open] = useState<TeamSettings | null>(null)
   return (
     <>
@@ -34,7 +35,7 @@ export function Teams() {
           </button>
         )}
       </SectionTitle>
-      <Warnings texts={unstaffedTeams(resource.value).map(({ name }) => t('team.no_members', { name }))} />
+      <Warnings texts={unstaffedTeams(resource.value, people).map(({ name }) => t('team.no_members', { name }))} />
       <AsyncContent path="desk" resource={resource}>
         {({ teams, seats }) =>
           teams.length === 0 ? (
@@ -66,7 +67,10 @@ export function Teams() {
                       </td>
                       <td>
                         <Avatars
-                          agents={seats.filter(seat => seat.teams.includes(team.team)).map(({ agent }) => agent)}
+                          agents={seats
+                            .filter(seat => seat.teams.includes(team.team))
+                            .map(({ agent }) => agent)
+                            .filter(isActive)}
                           people={people}
                         />
                       </td>

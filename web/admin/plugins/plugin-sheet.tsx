@@ -6,6 +6,8 @@ import { isTaken, suggestName } from '../bots/bot.ts'
 import { CheckboxGroup, Collapsible, SelectField, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { EVENT_KINDS } from '../integrations/event-kinds.ts'
+import { allOrNothing } from '../site/all-or-nothing.ts'
+import { PartlySaved } from '../site/problem.ts'
 import { slowRequest } from '../site/slow-request.ts'
 import { useSite } from '../site/use-site.ts'
 import { PairFields } from './pair-fields.tsx'
@@ -31,9 +33,7 @@ export function PluginSheet({ plugin, sample, others, onClose }: Props) {
   const [draft, setDraft] = useState(initial)
   const [file, setFile] = useState<File | null>(null)
   const [fileError, setFileError] = useState<string | null>(null)
-  // The upload takes effect even if the node then rejects the settings.
-  const [isUploaded, setUploaded] = useState(false)
-  const exists = plugin !== null || isUploaded
+  const exists = plugin !== null
   const change = (part: Partial<PluginDraft>) => setDraft({ ...draft, ...part })
   const taken = others.map(({ name }) => name)
   const nameOf = ({ name }: File) => suggestName(name.replace(/\.wasm$/i, ''), taken)
@@ -49,18 +49,15 @@ export function PluginSheet({ plugin, sample, others, onClose }: Props) {
     setFileError(error)
     if (error) return false
     const path = pluginPath(draft.name)
-    if (module) {
-      await slowRequest(site, 'PUT', `${path}/module`, new Blob([module], { type: 'application/wasm' }))
-      setUploaded(true)
-      await site.refresh(['plugins'])
-    }
     const body = bodyOf(draft, plugin?.secrets ?? [])
-    return site.write(
-      'PUT',
-      path,
-      { ...body, config: replacing(plugin?.config, body.config) },
-      { changes: ['plugins', path] },
-    )
+    return allOrNothing(site, ['plugins', path], async undo => {
+      if (module) await slowRequest(site, 'PUT', `${path}/module`, new Blob([module], { type: 'application/wasm' }))
+      if (!exists) undo('DELETE', path)
+      return site.api.write('PUT', path, { ...body, config: replacing(plugin?.config, body.config) }).catch(cause => {
+        // The node does not keep a module that was replaced.
+        throw exists && module ? new PartlySaved(cause) : cause
+      })
+    })
   }
   return (
     <Sheet title={plugin?.name ?? t('plugins.new')} isWide onClose={onClose} save={save} isChanged={draft !== initial}>
@@ -84,7 +81,6 @@ export function PluginSheet({ plugin, sample, others, onClose }: Props) {
       )}
       <SettingFields savedHosts={plugin?.hosts ?? []} draft={draft} change={change} />
       <Alert text={fileError} />
-      {isUploaded && <p role="status">{t('plugin.uploaded')}</p>}
     </Sheet>
   )
 }

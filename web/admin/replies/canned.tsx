@@ -4,12 +4,15 @@ import type { CannedView } from '../../api/types.ts'
 import { EditableList } from '../components/editable-list.tsx'
 import { SelectField, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
+import { Warnings } from '../components/warning.tsx'
 import { ImportSheet } from '../import/import-sheet.tsx'
 import { cannedImporter } from '../import/importers.ts'
 import type { Desk, TeamSettings } from '../people/people-data.ts'
+import { useConditionWords } from '../routing/words.ts'
+import { saveRenamed } from '../site/all-or-nothing.ts'
 import { useResource, useSite } from '../site/use-site.ts'
-import { useWords } from '../words.ts'
 import { isValidShortcut, normalizeShortcut } from './shortcut.ts'
+import { unknownVariables } from './step-warnings.ts'
 
 type CannedReplies = SiteResponse<'CannedReplies'>
 
@@ -18,10 +21,12 @@ export const cannedPath = ({ shortcut, team }: Pick<CannedView, 'shortcut' | 'te
   `canned/${encodeURIComponent(shortcut)}${team ? `?team=${team}` : ''}`
 
 export function Canned() {
-  const t = useWords()
-  const teams = useResource<Desk>('desk').value?.teams ?? []
+  const t = useConditionWords()
+  const desk = useResource<Desk>('desk').value
+  const teams = desk?.teams ?? []
   const [isImporting, setImporting] = useState(false)
-  const teamName = (id: string | null) => teams.find(({ team }) => team === id)?.name ?? id
+  const teamName = (id: string | null) =>
+    teams.find(({ team }) => team === id)?.name ?? (desk ? t('step.removed_team') : '…')
   return (
     <EditableList<CannedReplies, CannedView>
       title="tab.canned"
@@ -59,7 +64,7 @@ interface SheetProps {
 }
 
 function CannedSheet({ reply, others, teams, onClose }: SheetProps) {
-  const t = useWords()
+  const t = useConditionWords()
   const site = useSite()
   const initial = { shortcut: reply?.shortcut ?? '', text: reply?.text ?? '', team: reply?.team ?? '' }
   const [draft, setDraft] = useState(initial)
@@ -68,9 +73,8 @@ function CannedSheet({ reply, others, teams, onClose }: SheetProps) {
   const isInvalid = shortcut !== '' && !isValidShortcut(shortcut)
   const save = async () => {
     const { text, team } = draft
-    await site.write('PUT', `canned/${encodeURIComponent(shortcut)}`, { text, team: team || null, mine: false })
-    const isMoved = reply && (reply.shortcut !== shortcut || (reply.team ?? '') !== team)
-    if (isMoved) await site.write('DELETE', cannedPath(reply))
+    const path = cannedPath({ shortcut, team: team || null })
+    await saveRenamed(site, path, reply ? cannedPath(reply) : null, { text, team: team || null, mine: false })
   }
   return (
     <Sheet
@@ -100,6 +104,7 @@ function CannedSheet({ reply, others, teams, onClose }: SheetProps) {
         value={draft.text}
         onText={text => setDraft({ ...draft, text })}
       />
+      <Warnings texts={unknownVariables(draft.text, t)} />
       {teams.length > 0 && (
         <SelectField
           label={t('canned.visibility')}

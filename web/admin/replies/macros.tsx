@@ -4,6 +4,7 @@ import { EditableList } from '../components/editable-list.tsx'
 import { TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { useConditionWords } from '../routing/words.ts'
+import { saveRenamed } from '../site/all-or-nothing.ts'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { actionOf, MACRO_KINDS, type Step, stepOf } from './step.ts'
@@ -52,13 +53,12 @@ function MacroSheet({ macro, others, context, onClose }: SheetProps) {
   const t = useWords()
   const site = useSite()
   const [name, setName] = useState(macro?.name ?? '')
-  const isTaken = others.some(each => each.name === name.trim())
+  const isTaken = others.some(each => each.name.toLowerCase() === name.trim().toLowerCase())
   const [initial] = useState<readonly Step[]>(() => macro?.actions.map(stepOf) ?? [{ kind: 'say', text: '' }])
   const [steps, setSteps] = useState(initial)
-  const save = async () => {
-    await site.write('PUT', `macros/${encodeURIComponent(name.trim())}`, { actions: steps.map(actionOf) })
-    if (macro && macro.name !== name.trim()) await site.write('DELETE', `macros/${encodeURIComponent(macro.name)}`)
-  }
+  const pathOf = (each: string) => `macros/${encodeURIComponent(each)}`
+  const save = () =>
+    saveRenamed(site, pathOf(name.trim()), macro ? pathOf(macro.name) : null, { actions: steps.map(actionOf) })
   return (
     <Sheet
       title={macro?.name ?? t('macro.new')}

@@ -24,12 +24,17 @@ export function stepWarnings(
   if (kind !== 'say' && kind !== 'note') return []
   const warnings = [...text.matchAll(VARIABLE)].flatMap(([variable, spacedName = '', fallback = '']) => {
     const name = spacedName.trim()
-    if (!KNOWN_NAME.test(name)) return [t('step.unknown_variable', { variable })]
     const canBeEmpty = name.startsWith('visitor.') || (name === 'agent.name' && !hasAgent)
     if (kind === 'note' || !canBeEmpty || fallback.trim()) return []
     return [t('step.no_fallback', { variable, example: withFallback(name, t) })]
   })
-  return [...new Set(warnings)]
+  return [...unknownVariables(text, t), ...new Set(warnings)]
+}
+
+/** A warning for each variable that nothing fills in. */
+export function unknownVariables(text: string, t: ConditionTranslator): string[] {
+  const unknown = [...text.matchAll(VARIABLE)].filter(([, name = '']) => !KNOWN_NAME.test(name.trim()))
+  return [...new Set(unknown.map(([variable]) => t('step.unknown_variable', { variable })))]
 }
 
 /** Writes a variable with a fallback that suits it. */

@@ -3,6 +3,7 @@ import { replacing } from '../../api/patch.ts'
 import { SelectField, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import type { Desk } from '../people/people-data.ts'
+import { saveRenamed } from '../site/all-or-nothing.ts'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { CHOICES, type ConditionFields, PAIRS, parseConditions, type Trigger, toConditionFields } from './trigger.ts'
@@ -29,18 +30,18 @@ export function TriggerSheet({ trigger, example, others, onClose }: Props) {
   const [when, setWhen] = useState(initialWhen)
   const teams = useResource<Desk>('desk').value?.teams ?? []
   const change = (part: Partial<Trigger>) => setDraft({ ...draft, ...part })
-  const isTaken = others.some(({ name }) => name === draft.name.trim())
+  const isTaken = others.some(({ name }) => name.toLowerCase() === draft.name.trim().toLowerCase())
   const frequency = typeof draft.again === 'object' ? 'days' : draft.again
   const save = async () => {
     const { text, enabled, priority, team } = draft
     const name = draft.name.trim()
     const rule = { text, enabled, priority, team: team || null, speaks_as: draft.speaks_as?.trim() || null }
-    await site.write('PUT', `triggers/${encodeURIComponent(name)}`, {
+    const pathOf = (each: string) => `triggers/${encodeURIComponent(each)}`
+    await saveRenamed(site, pathOf(name), trigger ? pathOf(trigger.name) : null, {
       ...rule,
       again: draft.again,
       when: replacing(trigger?.when, parseConditions(when)),
     })
-    if (trigger && trigger.name !== name) await site.write('DELETE', `triggers/${encodeURIComponent(trigger.name)}`)
   }
   const field = (name: keyof ConditionFields) => ({
     label: t(`trigger.${name}`),

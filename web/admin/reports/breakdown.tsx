@@ -1,6 +1,7 @@
 import { Avatar } from '../../ui/avatar.tsx'
 import { SegmentedControl } from '../components/form.tsx'
 import { AsyncContent } from '../components/section.tsx'
+import { useConditionWords } from '../routing/words.ts'
 import { useResource } from '../site/use-site.ts'
 import { type AdminKey, type AdminTranslator, useWords } from '../words.ts'
 import { countMetricOf, DIMENSIONS, type Dimension, useDimensions } from './dimensions.ts'
@@ -26,6 +27,8 @@ interface Props {
 /** One row for each agent, team, label, channel or mailbox. */
 export function Breakdown({ query, dimension, onDimension, onOpen }: Props) {
   const t = useWords()
+  const tCondition = useConditionWords()
+  const hasTeams = useResource('desk').value !== undefined
   const names = useDimensions()[dimension]
   const path = reportPath({ ...query, group_by: dimension })
   const resource = useResource<Report>(path)
@@ -33,6 +36,7 @@ export function Breakdown({ query, dimension, onDimension, onOpen }: Props) {
   const nameOf = (row: ReportMetrics) => {
     const id = row[dimension] ?? ''
     if (dimension === 'team' && id === NO_TEAM) return t('reports.no_team')
+    if (dimension === 'team') return names.get(id) ?? row.name ?? (hasTeams ? tCondition('step.removed_team') : '…')
     return (
       names.get(id) ??
       row.name ??

@@ -23,7 +23,7 @@ import {
   operatorOf,
   rowOf,
 } from './rules.ts'
-import { useConditionWords } from './words.ts'
+import { type ConditionTranslator, useConditionWords } from './words.ts'
 
 /** Selects a field that is not in the list, such as one that the site's pages set. */
 const OTHER = ''
@@ -104,6 +104,16 @@ const OPERATOR_NAMES = {
   contains_any: ['routing.operator_contains', 'condition.contains_any'],
   contains_none: ['condition.does_not_contain', 'condition.contains_none'],
 } as const
+
+/** A condition in the words of its form, such as "Channel is Email". */
+export function describeCondition(
+  { fact, operator, values }: ConditionRow,
+  facts: Facts,
+  t: ConditionTranslator,
+): string {
+  const names = values.map(value => valueName(facts.get(fact), value) ?? value)
+  return `${factName(facts, fact)} ${t(OPERATOR_NAMES[operator][values.length > 1 ? 1 : 0])} ${names.join(', ')}`
+}
 
 interface OperatorFieldProps {
   row: ConditionRow

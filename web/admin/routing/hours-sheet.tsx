@@ -4,8 +4,10 @@ import { Icon } from '../../ui/icon.tsx'
 import { TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { removeAt, replaceAt } from '../list.ts'
+import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { DAYS, type Day, dayName, formatEndTime, type Hours, parseEndTime, type TimeRange } from './rules.ts'
+import { useConditionWords } from './words.ts'
 
 interface Props {
   hours: Hours | null
@@ -24,6 +26,8 @@ function defaultHours(): Hours {
 /** Edits the weekly business hours and the holidays. */
 export function HoursSheet({ hours, save, onClose }: Props) {
   const t = useWords()
+  const site = useSite()
+  const tCondition = useConditionWords()
   const [draft, setDraft] = useState(() => hours ?? defaultHours())
   const [isChanged, setChanged] = useState(false)
   const change = (part: Partial<Hours>) => {
@@ -36,6 +40,8 @@ export function HoursSheet({ hours, save, onClose }: Props) {
   const days = draft.days.map(day => ({ ...day, open: day.open ?? [] }))
   const zones = 'supportedValuesOf' in Intl ? Intl.supportedValuesOf('timeZone') : []
   const clear = async () => {
+    const question = { title: t('hours.clear'), text: tCondition('hours.clear_warning') }
+    if (!(await site.confirm({ ...question, confirmLabel: t('action.remove'), cancelLabel: t('cancel') }))) return
     await save(null)
     onClose()
   }

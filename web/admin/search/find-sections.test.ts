@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { groupsFor, sectionForHash, sections } from '../sections.ts'
 import { loadAdminTranslator } from '../words.ts'
-import { findSections } from './find-sections.ts'
+import { findSections, isCustomerImport } from './find-sections.ts'
 import { keywordsBySection } from './keywords.ts'
 
 async function find(locale: string, query: string): Promise<string[]> {
@@ -22,11 +22,12 @@ it.each([
   ['mail', ['add a mailbox', '添加邮箱', 'IMAP', 'mailb', 'ｉｍａｐ', 'inboxes', 'Email notifications', '邮件通知']],
   ['sign-in', ['require a second factor', '要求两步验证', '双重认证', 'SSO', '2FA', '开启2fa', 'password']],
   ['channels', ['WhatsApp', 'WeChat', 'Telegram']],
+  ['channels', ['away message', '离线消息']],
   ['canned', ['saved replies']],
   ['routing', ['office hours', 'timezone', 'round robin', '营业时间']],
   ['automations', ['create a rule', '创建规则']],
   ['visitors', ['erase a customer', '删除客户', 'GDPR']],
-  ['people', ['reset password', '重置密码']],
+  ['people', ['reset password', '重置密码', 'deactivate', '停用']],
   ['bots/knowledge', ['FAQ', '常见问题']],
   ['reports', ['CSAT', '满意度']],
   ['plugins', ['plugin', '插件']],
@@ -39,6 +40,11 @@ it('an empty query lists every page, and a part of a word lists none', async () 
   expect(await find('en', ' ')).toEqual(sections.map(({ id }) => id))
   expect(await find('en', 'AI')).toEqual(['bots', 'bots/llms'])
   expect(await find('en', 'zzz')).toEqual([])
+})
+
+it('an import of customers leads to the console, but an import of history does not', () => {
+  expect(['import customers', 'Contacts CSV', '导入客户'].every(isCustomerImport)).toBe(true)
+  expect(['import', 'import history', 'erase a customer'].some(isCustomerImport)).toBe(false)
 })
 
 it('released links open the same pages', () => {

@@ -16,6 +16,10 @@ export function findSections<Found extends { key: string; text: string }>(
     .map(({ section }) => section)
 }
 
+/** Whether the query asks for the import of customers, which is in the console. */
+export const isCustomerImport = (query: string) =>
+  /import|upload|csv|导入|上传/i.test(query) && /cust|contact|客户|联系人/i.test(query)
+
 /** A match in the name is best, then the longest keyword in the query, then a keyword that is partly typed. */
 function scoreOf(id: string, name: string, query: string): number {
   if (!query.trim() || hasWordStart(name, query)) return NAME_SCORE

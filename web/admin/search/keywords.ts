@@ -5,18 +5,18 @@ export const keywordsBySection: Readonly<Record<string, { en: string; zh: string
     zh: '邮箱, 邮件, 收信, 邮件签名, 共享收件箱, 引用, 收件确认, 邮件通知, 通知, 错过的回复, 发件人, 留言, 退信',
   },
   channels: {
-    en: 'WhatsApp, WeChat, WeCom, Feishu, Lark, Telegram, channel, messaging',
-    zh: '微信, 公众号, 企业微信, 飞书, 渠道, 消息平台',
+    en: 'WhatsApp, WeChat, WeCom, Feishu, Lark, Telegram, channel, messaging, away message',
+    zh: '微信, 公众号, 企业微信, 飞书, 渠道, 消息平台, 离线消息',
   },
   appearance: {
-    en: 'widget, theme, brand, color, logo, greeting, pre-chat form, help center, live chat',
-    zh: '聊天窗口, 主题, 品牌, 颜色, 欢迎语, 表单, 帮助中心',
+    en: 'widget, theme, brand, color, logo, greeting, pre-chat form, help center, live chat, away message, offline message, welcome message',
+    zh: '聊天窗口, 主题, 品牌, 颜色, 欢迎语, 表单, 帮助中心, 离线消息, 离开消息',
   },
   install: { en: 'snippet, script, embed, website, domain, CORS', zh: '代码, 嵌入, 网站, 域名' },
   link: { en: 'QR code, share, URL', zh: '二维码, 分享, 链接' },
   people: {
-    en: 'teammate, agent, user, invite, role, permission, capacity, skill, reset password',
-    zh: '成员, 客服, 坐席, 用户, 邀请, 角色, 权限, 技能, 重置密码',
+    en: 'teammate, agent, user, invite, role, permission, capacity, skill, reset password, deactivate, suspend, disable, reactivate',
+    zh: '成员, 客服, 坐席, 用户, 邀请, 角色, 权限, 技能, 重置密码, 停用, 禁用, 离职',
   },
   teams: { en: 'team, group, department', zh: '团队, 分组, 部门, 技能组' },
   routing: {

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { search } from '../../ui/console-icons.ts'
+import { search, users } from '../../ui/console-icons.ts'
 import { matchesQuery } from '../../ui/find-text.ts'
 import { KeyboardHints } from '../../ui/keyboard-hints.tsx'
 import { type Group, type Option, Picker } from '../../ui/picker.tsx'
@@ -7,7 +7,7 @@ import { groupsFor } from '../sections.ts'
 import { settingsBySection } from '../settings-index.ts'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { findSections } from './find-sections.ts'
+import { findSections, isCustomerImport } from './find-sections.ts'
 
 /** How long to wait for a setting to appear, because its section may have to load code and data first. */
 const REVEAL_TIMEOUT_MS = 3000
@@ -44,7 +44,14 @@ export function SearchDialog({ onClose }: { onClose: () => void }) {
     ),
   )
   const matching = query.trim() ? settings.filter(({ text }) => matchesQuery(text, query)) : []
+  const customers: Option = {
+    key: 'customers',
+    text: t('admin.import_customers'),
+    icon: users,
+    pick: () => location.assign('../console/#customers'),
+  }
   const groups: Group[] = [
+    { title: t('admin.in_console'), options: isCustomerImport(query) ? [customers] : [] },
     { title: t('admin.sections'), options: findSections(sectionOptions, query) },
     { title: t('admin.settings'), options: matching.slice(0, SETTINGS_MAX) },
   ]

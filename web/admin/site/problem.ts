@@ -35,7 +35,15 @@ const KINDS: Readonly<Record<string, AdminKey>> = {
 /** With these statuses, the server's detail names the invalid field or the conflict. */
 const HAS_DETAIL = new Set([400, 403, 409, 422])
 
+/** A form's save failed with `cause`, after a step that could not be reverted. */
+export class PartlySaved extends Error {
+  constructor(cause: unknown) {
+    super('partly saved', { cause })
+  }
+}
+
 export async function toProblem(error: unknown): Promise<Problem> {
+  if (error instanceof PartlySaved) return { ...(await toProblem(error.cause)), text: 'error.partly_saved' }
   // WebCrypto and IndexedDB raise these.
   if (error instanceof DOMException && ['OperationError', 'DataError', 'QuotaExceededError'].includes(error.name))
     return { status: 0, text: 'error.key_storage', detail: '' }

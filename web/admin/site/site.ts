@@ -3,7 +3,9 @@
 import { type Account, clearAccount } from '../../api/account.ts'
 import type { Override, SiteResponse } from '../../api/schemas.ts'
 import { type Method, SiteApi } from '../../api/site-api.ts'
+import { accountKey, deleteDrafts } from '../../api/stored-drafts.ts'
 import type { AgentView, Role } from '../../api/types.ts'
+import { openStore } from '../../protocol/store.ts'
 import { type Problem, toProblem } from './problem.ts'
 
 /** The latest response for a path. All fields are null until the first request finishes. */
@@ -61,6 +63,7 @@ export class Site {
 
   async logout(): Promise<void> {
     await this.api.write('DELETE', 'me/logins/current').catch(() => {})
+    await deleteDrafts(await openStore(), accountKey(this.account))
     this.onLogout(false)
   }
 
@@ -113,11 +116,11 @@ export class Site {
 
   /** The list of agents is paginated, so this fetches all of its pages. */
   async #fetch(path: string): Promise<{ value: unknown; tag: string | null }> {
-    if (path !== 'agents') return this.api.getWithEtag(path)
+    if (path.split('?')[0] !== 'agents') return this.api.getWithEtag(path)
     const agents: AgentView[] = []
     for (let next: string | null = ''; next !== null; ) {
       const page: { agents: AgentView[]; next: string | null } = await this.api.get(
-        `agents?limit=1000${next && `&after=${next}`}`,
+        `${path}${path.includes('?') ? '&' : '?'}limit=1000${next && `&after=${next}`}`,
       )
       agents.push(...page.agents)
       next = page.next ?? null

@@ -55,7 +55,8 @@ export class FakeApi {
     const path = url.pathname.replace(/^.*\/v1\//, '')
     const method = init.method ?? 'GET'
     await new Promise(resolve => setTimeout(resolve, 1))
-    const { status, body } = method === 'GET' ? this.#read(path, url.searchParams) : this.#write(method, path, init)
+    const { status, body } =
+      method === 'GET' ? this.#read(path, url.searchParams) : this.#write(method, path, init, url.searchParams)
     const headers = { 'Content-Type': 'application/json', ETag: `"${this.#version}"` }
     return new Response(body === undefined ? null : JSON.stringify(body), { status, headers })
   }
@@ -70,7 +71,7 @@ export class FakeApi {
     return body ? { status: 200, body } : { status: 404, body: { detail: 'no such path' } }
   }
 
-  #write(method: string, path: string, init: RequestInit): FakeResponse {
+  #write(method: string, path: string, init: RequestInit, query: URLSearchParams): FakeResponse {
     const body = typeof init.body === 'string' ? (JSON.parse(init.body) as Row) : {}
     const error = Object.entries(this.writeErrors).find(([start]) => path.startsWith(start))?.[1]
     if (error) return { status: error.status, body: error }
@@ -81,7 +82,7 @@ export class FakeApi {
     const [collection = '', name = '', action = ''] = path.split('/').map(decodeURIComponent)
     if (collection === 'agents') return this.#writePerson(method, name, action, body)
     if (collection === 'bots') return this.#writeBot(method, name, action, body)
-    if (collection === 'knowledge') return this.#writeEntry(method, name, body)
+    if (collection === 'knowledge') return this.#writeEntry(method, name, body, query.get('rename_to'))
     if (collection === 'reviews') return this.#dismiss(body.ids as string[])
     if (['connectors', 'bot-actions'].includes(collection) && action === 'test')
       return this.#read(path, new URLSearchParams())
@@ -132,7 +133,12 @@ export class FakeApi {
     return this.#entries.find(entry => entry.name.toLowerCase() === name.toLowerCase())
   }
 
-  #writeEntry(method: string, name: string, body: Row): FakeResponse {
+  #writeEntry(method: string, name: string, body: Row, newName: string | null): FakeResponse {
+    if (newName) {
+      const stored = this.#findEntry(name)
+      this.#writeEntry('DELETE', name, {}, null)
+      return this.#writeEntry(method, newName, { ...stored, ...body }, null)
+    }
     if (method === 'POST') return this.#changeEntries(body)
     if (!name) return { status: 200, body: importResult }
     const response = this.#change('knowledge', 'entries', 'name', method, this.#findEntry(name)?.name ?? name, {

@@ -355,7 +355,7 @@ export interface components {
         ForgottenLocation: {
             location: string;
         };
-        HandoffReason: "requested" | "upset" | "low_confidence" | "entry" | "timeout" | "llm" | "disabled" | "taken_over";
+        HandoffReason: "requested" | "upset" | "low_confidence" | "entry" | "timeout" | "llm" | "disabled" | "taken_over" | "needs_agent";
         Health: "healthy" | "degraded" | "failing";
         HoursView: {
             days?: components["schemas"]["DayView"][];

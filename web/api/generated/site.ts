@@ -661,7 +661,7 @@ export interface components {
         readonly ChannelTestBody: {
             readonly backlog_since_ms?: number | null;
             readonly bot_token?: string | null;
-            readonly public_url: string;
+            readonly public_url?: string;
             readonly send_email?: boolean;
             readonly test_sender?: boolean;
         };
@@ -975,6 +975,7 @@ export interface components {
             readonly cc: readonly string[];
             readonly new?: readonly string[];
             readonly offered: readonly string[];
+            readonly subject?: string;
             readonly to: readonly string[];
         };
         readonly EmailHeadersView: {
@@ -985,6 +986,7 @@ export interface components {
             readonly from?: components["schemas"]["EmailAddressView"] | null;
             readonly has_signature: boolean;
             readonly html_url?: string | null;
+            readonly is_from_teammate?: boolean;
             readonly is_new_author?: boolean;
             readonly last?: number | null;
             readonly message_id: string;
@@ -1127,6 +1129,7 @@ export interface components {
             readonly erased: readonly string[];
             readonly erasing: readonly string[];
             readonly finished: boolean;
+            readonly kept?: readonly string[];
             readonly unknown: readonly string[];
             readonly warning?: string;
         };
@@ -1134,6 +1137,7 @@ export interface components {
             readonly archived_threads: readonly string[];
             readonly conversations: number;
             readonly erasing: boolean;
+            readonly kept: readonly string[];
             readonly linked: readonly string[];
             readonly may_remain_in_other_threads: boolean;
             readonly merged_from_others: number;
@@ -1244,6 +1248,7 @@ export interface components {
             readonly session: components["schemas"]["PersonalSession"];
         };
         readonly ExportedCustomer: {
+            readonly addresses?: readonly components["schemas"]["CustomerAddress"][];
             readonly details: components["schemas"]["Customer"];
             readonly is_user: boolean;
             readonly unverified: readonly string[];
@@ -1253,6 +1258,7 @@ export interface components {
             readonly customer?: components["schemas"]["ExportedCustomer"] | null;
             readonly emails: readonly components["schemas"]["EmailHeadersView"][];
             readonly events: readonly components["schemas"]["SessionEvent"][];
+            readonly mailbox?: string | null;
             readonly ticket?: components["schemas"]["TicketView"] | null;
         };
         readonly ExportedSessions: {
@@ -1306,7 +1312,7 @@ export interface components {
             readonly partial: boolean;
             readonly questions: readonly string[];
         };
-        readonly HandoffReason: "requested" | "upset" | "low_confidence" | "entry" | "timeout" | "llm" | "disabled" | "taken_over";
+        readonly HandoffReason: "requested" | "upset" | "low_confidence" | "entry" | "timeout" | "llm" | "disabled" | "taken_over" | "needs_agent";
         readonly HistoryView: {
             readonly events: readonly components["schemas"]["SessionEvent"][];
             readonly head: number;
@@ -1438,6 +1444,7 @@ export interface components {
             readonly keys: readonly components["schemas"]["KeyView"][];
         };
         readonly KeyView: {
+            readonly created_by?: string | null;
             readonly created_ms: number;
             readonly expired: boolean;
             readonly expires_ms?: number | null;
@@ -1454,6 +1461,7 @@ export interface components {
             readonly buttons?: readonly components["schemas"]["EntryButton"][];
             readonly call?: string;
             readonly category?: string;
+            readonly former_names?: readonly string[];
             readonly on?: boolean;
             readonly public?: boolean;
             readonly questions?: readonly string[];
@@ -1468,6 +1476,7 @@ export interface components {
             readonly buttons?: components["schemas"]["KnowledgeEntryChange_buttons"];
             readonly call?: string;
             readonly category?: string;
+            readonly former_names?: components["schemas"]["KnowledgeEntryChange_former_names"];
             readonly on?: boolean;
             readonly public?: boolean;
             readonly questions?: components["schemas"]["KnowledgeEntryChange_questions"];
@@ -1477,6 +1486,7 @@ export interface components {
         readonly KnowledgeEntryChange_ask: readonly components["schemas"]["EntryPrompt"][];
         readonly KnowledgeEntryChange_bots: readonly string[];
         readonly KnowledgeEntryChange_buttons: readonly components["schemas"]["EntryButton"][];
+        readonly KnowledgeEntryChange_former_names: readonly string[];
         readonly KnowledgeEntryChange_questions: readonly string[];
         readonly LabelBody: {
             readonly label: string;
@@ -1719,6 +1729,7 @@ export interface components {
             readonly buttons?: readonly components["schemas"]["EntryButton"][];
             readonly call?: string;
             readonly category?: string;
+            readonly former_names?: readonly string[];
             readonly on?: boolean;
             readonly public?: boolean;
             readonly questions?: readonly string[];

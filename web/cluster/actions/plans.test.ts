@@ -14,7 +14,7 @@ it('a drain plan describes its effects', () => {
     request: { method: 'PUT', body: { state: 'draining' } },
   })
   expect(plan.text).toBe(
-    'First, leadership of 2 shards moves to other nodes. Then its 6,187 connections move to other nodes within seconds. The node keeps its replicas and continues to vote until you stop it.',
+    'First, leadership of 2 shards moves to other nodes. Then its 6,187 connections close. Pages reconnect if they can reach another node, such as through a load balancer. The node keeps its replicas and continues to vote until you stop it.',
   )
 })
 

@@ -34,6 +34,12 @@ it('a failing backup schedule is a warning', () => {
   expect(summarizeHealth(stateOf(cluster), t)).toMatchObject({ tone: 'warn', title: expect.stringContaining('backup') })
 })
 
+it('another warning hides neither a failing backup nor an unfinished upgrade', () => {
+  const cluster = new FakeCluster()
+  Object.assign(cluster.view.health, { backups_failing: true, upgrade_unfinished: true, warnings: ['disk is full'] })
+  expect(summarizeHealth(stateOf(cluster), t)?.text).toMatch(/backup.*unfinished/)
+})
+
 it('an upgrade that is not finalized is reported as unfinished', () => {
   const cluster = new FakeCluster()
   cluster.view.health.upgrade_unfinished = true

@@ -15,7 +15,22 @@ export interface HealthSummary {
 
 const META = 'g0'
 
+/** The most urgent problem is the title. Those that nothing else on the page shows are never hidden by it. */
 export function summarizeHealth(state: ClusterState, t: ClusterTranslator): HealthSummary | null {
+  const summary = summarizeAvailability(state, t)
+  const { backups_failing, upgrade_unfinished } = state.view?.health ?? {}
+  const [first, ...others] = [
+    ...(backups_failing ? [t('health.backups_failing')] : []),
+    ...(upgrade_unfinished ? [t('health.upgrade_unfinished')] : []),
+  ]
+  if (!summary || !first) return summary
+  const sentences = (titles: string[]) => titles.map(title => t('health.also', { problem: title }))
+  if (summary.tone === 'good')
+    return { tone: 'warn', title: first, text: joinSentences(t, [summary.text, ...sentences(others)]) }
+  return { ...summary, text: joinSentences(t, [summary.text, ...sentences([first, ...others])]) }
+}
+
+function summarizeAvailability(state: ClusterState, t: ClusterTranslator): HealthSummary | null {
   const { view, isDisconnected } = state
   if (!view) return isDisconnected ? { tone: 'warn', title: t('cluster_sign_in.unreachable'), text: '' } : null
   const list = (items: readonly string[]) => joinWithAnd(t, items)
@@ -73,10 +88,6 @@ export function summarizeHealth(state: ClusterState, t: ClusterTranslator): Heal
   if (view.health.warnings.length > 0) {
     return { tone: 'warn', title: t('health.needs_attention'), text: t('health.up', { n: length }) }
   }
-  if (view.health.backups_failing)
-    return { tone: 'warn', title: t('health.backups_failing'), text: t('health.up', { n: length }) }
-  if (view.health.upgrade_unfinished)
-    return { tone: 'warn', title: t('health.upgrade_unfinished'), text: t('health.up', { n: length }) }
   return { tone: 'good', title: t('health.ok'), text: t('health.up', { n: length }) }
 }
 

@@ -4,7 +4,7 @@ import { memoryStore } from '../../protocol/store.ts'
 import { Desk } from '../desk/desk.ts'
 import { Lists } from '../desk/lists.ts'
 import { Screen } from '../screen.ts'
-import { FakeSite } from '../testing/fake-site.ts'
+import { FakeSite, ticketRules } from '../testing/fake-site.ts'
 import { CONCURRENCY, runBulk, runnerOf } from './runner.ts'
 
 let site: FakeSite
@@ -166,4 +166,42 @@ test('an agent can take queued conversations, but cannot resolve them', async ()
   runBulk(screen, { kind: 'transfer', to: { agent: 'a1' } })
   await advanceTime(500)
   expect(screen.desk.state.mine).toHaveLength(2)
+})
+
+async function openTicketQueue() {
+  await openQueue(0, 'agent')
+  site.desk = { ...site.desk, rules: ticketRules() }
+  for (const session of ['t0', 't1', 't2']) {
+    site.add(session, {}, { channel: 'email' })
+    site.visitor(session, 'Hello')
+  }
+  void screen.desk.refresh()
+  await advanceTime(1000)
+}
+
+test.each([
+  [{ kind: 'transfer', to: { agent: 'a2' } }, { agent: 'a2' }],
+  [
+    { kind: 'transfer', to: { team: 'g1' } },
+    { state: 'waiting', last_agent: 'a1' },
+  ],
+  [{ kind: 'snooze', until: 1_900_000_000_000 }, { state: 'snoozed' }],
+] as const)('an agent applies %j to queued tickets', async (action, view) => {
+  await openTicketQueue()
+  await selectAll()
+  runBulk(screen, action)
+  await advanceTime(1000)
+  expect(runnerOf(screen).state.job).toMatchObject({ succeeded: 3, failures: [] })
+  expect([...site.sessions.values()].map(each => each.view)).toMatchObject([view, view, view])
+})
+
+test("an agent takes over a teammate's tickets", async () => {
+  await openTicketQueue()
+  for (const session of site.sessions.keys()) site.assign(session, 'a2')
+  screen.openView('all')
+  await advanceTime(1000)
+  await selectAll()
+  runBulk(screen, { kind: 'transfer', to: { agent: 'a1' } })
+  await advanceTime(1000)
+  expect([...site.sessions.values()].map(({ view }) => view.agent)).toEqual(['a1', 'a1', 'a1'])
 })

@@ -1,4 +1,4 @@
-// Applies one action to many conversations, with one write for each.
+// Applies one action to many conversations, with the writes that it takes for a single one.
 // Invariant: a conversation is changed only if it still matches the view in which it was selected.
 
 import { isTemporary } from '../../api/site-api.ts'
@@ -11,7 +11,7 @@ import { rowFromView } from '../desk/inbox-row.ts'
 import { isClaimable } from '../desk/ownership.ts'
 import { readHead } from '../desk/read-head.ts'
 import { type Filters, matchesFilters } from '../desk/views.ts'
-import { canChange } from '../permissions.ts'
+import { canChange, isSupervisor } from '../permissions.ts'
 import type { Screen } from '../screen.ts'
 
 /** Browsers allow six connections per host, so this leaves two for the agent's other work. */
@@ -28,6 +28,8 @@ export type BulkAction =
   | { kind: 'transfer'; to: Recipient }
   | { kind: 'label'; label: string; on: boolean }
   | { kind: 'snooze'; until: number }
+
+type Write = [route: string, body: object]
 
 export interface Failure {
   session: string
@@ -134,52 +136,69 @@ export class BulkRunner extends Observable<{ job: BulkJob | null }> {
   async #apply(action: BulkAction, line: LineView, filters: Filters | null) {
     const { session } = line
     const row = rowFromView(line)
-    const request =
+    const writes =
       filters && !matchesFilters(filters, row, Date.now() + this.#desk.api.skewMs)
         ? 'changed'
-        : this.#requestFor(action, line)
-    if (typeof request === 'string') return this.#fail({ session, name: row.name, reason: request })
-    let [route, body] = request
-    const key = randomId(12)
+        : this.#writesFor(action, line)
+    if (typeof writes === 'string') return this.#fail({ session, name: row.name, reason: writes })
     try {
       // A reply that is still being sent would be rejected after the change.
       if (this.#desk.rowOf(session)) await this.#desk.conversation(session).whenSent()
+      let guard = {}
       if (action.kind === 'resolve') {
         const checkedAt = this.#checkedAt.get(session) ?? 0
         const { read, hasNewMessage } = await this.#retry(() => readHead(this.#desk.api, session, checkedAt))
         if (hasNewMessage) return this.#fail({ session, name: row.name, reason: 'new_message' })
-        body = { read }
+        guard = { read }
       }
-      await this.#retry(() => this.#desk.api.write('POST', `conversations/${session}/${route}`, body, key))
+      for (const [at, [route, body]] of writes.entries()) {
+        const key = randomId(12)
+        const path = `conversations/${session}/${route}`
+        await this.#retry(() => this.#desk.api.write('POST', path, { ...body, ...guard }, key), at > 0)
+      }
       this.#update(({ succeeded }) => ({ succeeded: succeeded + 1 }))
     } catch (error) {
       if (error instanceof ApiError && error.status === 429) return
+      if (error instanceof ApiError && error.status === 403)
+        return this.#fail({ session, name: row.name, reason: 'not_yours' })
       const detail = error instanceof ApiError && !error.isTemporary ? (await error.problem()).detail : undefined
       this.#fail({ session, name: row.name, reason: isTemporary(error) ? 'network' : 'refused', detail })
     }
   }
 
-  #requestFor(action: BulkAction, line: LineView): [route: string, body: object] | Failure['reason'] {
+  #writesFor(action: BulkAction, line: LineView): Write[] | Failure['reason'] {
     const { me, site } = this.#desk.state
     const { state, conversation } = line
-    if (action.kind === 'label') return ['events', { label: { label: action.label, on: action.on } }]
+    if (action.kind === 'label') return [['events', { label: { label: action.label, on: action.on } }]]
     if (state === 'closed') return 'closed'
-    if (action.kind === 'resolve' && isClaimable(site, line)) return ['close', {}]
-    if (!canChange(action.kind, line, me)) {
-      const isTaking = action.kind === 'transfer' && action.to.agent === me.agent && state === 'waiting'
-      return isTaking ? ['take', { conversation }] : 'not_yours'
+    const take: Write = ['take', { conversation }]
+    const canClaim = isClaimable(site, line)
+    const isAllowed = canChange(action.kind, line, me)
+    if (action.kind === 'transfer' && action.to.agent === me.agent && !isAllowed) {
+      // The server decides whether a teammate's conversation can be taken over.
+      return [state === 'waiting' ? take : state === 'bot' ? ['takeover', {}] : ['transfer', action.to]]
     }
-    if (action.kind === 'resolve') return ['close', {}]
-    if (action.kind === 'snooze') return ['events', { snooze: { conversation, until: action.until } }]
-    return !action.to.agent && (state === 'waiting' || state === 'snoozed') ? 'unassigned' : ['transfer', action.to]
+    if (!isAllowed && !canClaim) return 'not_yours'
+    if (action.kind === 'resolve') return [['close', {}]]
+    const claim = canClaim ? [take] : []
+    if (action.kind === 'snooze') return [...claim, ['events', { snooze: { conversation, until: action.until } }]]
+    const { agent, team } = action.to
+    const transfer: Write = ['transfer', action.to]
+    if (agent) return isSupervisor(me.role) ? [transfer] : [...claim, transfer]
+    // Only an assigned conversation can move to a team or to the queue.
+    if (team && canClaim) return [take, transfer]
+    return state === 'waiting' || state === 'snoozed' ? 'unassigned' : [transfer]
   }
 
-  /** Retries a temporary error a few times. A rate-limited request is retried until the job is canceled. */
-  async #retry<Result>(request: () => Promise<Result>): Promise<Result> {
+  /**
+   * Retries a temporary error a few times. A rate-limited request is retried until the job is canceled. One that
+   * `completes` a change is sent even after that.
+   */
+  async #retry<Result>(request: () => Promise<Result>, completes = false): Promise<Result> {
     for (let attempts = 1; ; ) {
       while (this.#isRunning && Date.now() < this.#pausedUntil) await sleep(this.#pausedUntil - Date.now())
       // The request was not sent, so it counts as neither a success nor a failure.
-      if (!this.#isRunning && attempts === 1) throw new ApiError(429)
+      if (!this.#isRunning && attempts === 1 && !completes) throw new ApiError(429)
       try {
         return await request()
       } catch (error) {

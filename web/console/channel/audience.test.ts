@@ -106,6 +106,17 @@ it("uses a merged thread's subject for its customer alone", () => {
   expect([['kim'], ['kim', 'dee'], ['fitter']].map(subject)).toEqual(['Pegs', 'Hi', 'Hi'])
 })
 
+it('uses the subject of the answered email for those who were on it', () => {
+  const email = { ...headers, of: 1, last: 1, reply: { ...fitter, offered: [], subject: 'Again' } }
+  const reply = replyOf({ thread, emails: [email] }, 0) as Reply
+  expect(['fitter', 'dee'].map(to => subjectOf(reply, { to: [to], cc: [], bcc: [] }, []))).toEqual(['Again', 'Hi'])
+})
+
+it("answers a teammate's email only if the agent chooses it", () => {
+  const all = emails.map(email => ({ ...email, is_from_teammate: email.of === 2 }))
+  expect([0, 2].map(quoted => replyOf({ thread, emails: all }, quoted)?.audience)).toEqual([both, fitter])
+})
+
 it('quotes an email by default only if every recipient was on it', () => {
   const email = { ...headers, of: 1, last: 2, author: 'dee', cc: [{ address: 'fitter' }] }
   const quotation = (quoting: boolean, bcc: string[]) =>

@@ -11,18 +11,22 @@ export interface Reply {
   customer: Audience
   /** Each of these reaches the customer. */
   customerAddresses: readonly string[]
-  /** Those of `audience` who were on no earlier email. */
+  /** Those of `audience` who were on no earlier email, or not on our last reply. */
   added: readonly string[]
   offered: readonly string[]
+  /** That of the answered email. */
   subject: string
+  threadSubject: string
 }
 
-/** The reply to the quoted email, or else to the newest one. Null if the mailbox was deleted. */
+/** The reply to the quoted email, or else to the newest one that is no teammate's. Null if the mailbox was deleted. */
 export function replyOf({ thread, emails, customer_since = 0 }: ThreadEmails, quoted: number): Reply | null {
   if (typeof thread?.signature !== 'string') return null
-  const chosen = emails.find(({ of, last }) => of && of <= quoted && quoted <= (last ?? of))
+  const chosen = emailAt(emails, quoted)
   // Emails from before a change of customer would address the earlier one.
-  const current = emails.filter(({ reply, of }) => reply && (of ?? 0) > customer_since)
+  const current = emails.filter(
+    ({ reply, of, is_from_teammate }) => reply && !is_from_teammate && (of ?? 0) > customer_since,
+  )
   const answered = chosen ?? findLast(current, email => !isColleaguesForward(email, customerAddresses(thread)))
   const reply = answered?.reply
   const customer = { to: [thread.to], cc: thread.cc }
@@ -33,7 +37,8 @@ export function replyOf({ thread, emails, customer_since = 0 }: ThreadEmails, qu
     customerAddresses: customerAddresses(thread, answered),
     added: reply?.new ?? [],
     offered: reply?.offered ?? [],
-    subject: (chosen ?? thread).subject,
+    subject: reply?.subject || thread.subject,
+    threadSubject: thread.subject,
   }
 }
 
@@ -113,7 +118,7 @@ export function noticeOf({ audience, customer }: Reply, shown: Envelope, hints: 
 
 /** The email that a reply can quote, and whether it is quoted unless the agent chooses otherwise. */
 export function quotationOf({ thread, emails }: ThreadEmails, seq: number, shown: Envelope) {
-  const email = emails.find(({ of, last }) => of && of <= seq && seq <= (last ?? of))
+  const email = emailAt(emails, seq)
   if (!email?.of || !thread) return null
   const { of, author, from, reply_to = [], to, cc, bcc } = email
   const known = [author, ...[from, ...reply_to, ...to, ...cc, ...bcc].map(each => each?.address)]
@@ -121,14 +126,19 @@ export function quotationOf({ thread, emails }: ThreadEmails, seq: number, shown
   return { of, author, isShared, isDefault: thread.quoting && isShared }
 }
 
-/** Like the node, gives the customer of a merged thread their own subject, and not that of the other customer. */
+/** The subject of the answered email. Someone who was not on it gets that of their own thread, as from the node. */
 export function subjectOf(
-  { subject, customerAddresses }: Reply,
+  { audience, subject, threadSubject, customerAddresses }: Reply,
   shown: Omit<Envelope, 'subject' | 'signature'>,
   sources: readonly { address: string; subject?: string | null | undefined }[],
 ): string {
-  if (customerAddresses.some(address => hasRecipient(shown, address))) return subject
-  return sources.find(({ address }) => address === shown.to[0])?.subject ?? subject
+  if (shown.to.every(address => [...audience.to, ...audience.cc].includes(address))) return subject
+  if (customerAddresses.some(address => hasRecipient(shown, address))) return threadSubject
+  return sources.find(({ address }) => address === shown.to[0])?.subject ?? threadSubject
 }
+
+/** The email to which the message at `seq` belongs. */
+export const emailAt = (emails: ThreadEmails['emails'], seq: number) =>
+  emails.find(({ of, last }) => of && of <= seq && seq <= (last ?? of))
 
 export const keyOf = ({ to, cc }: Audience) => [...to, ...cc].sort().join()

@@ -7,7 +7,7 @@ import { RECIPIENT_FIELDS } from '../desk/envelope.ts'
 import type { MessageItem } from '../desk/timeline.ts'
 import type { Email } from '../email-cards/emails.ts'
 import { useDesk } from '../use-screen.ts'
-import { bounceOf } from './bounce.ts'
+import { addressesAtFailure, bounceOf, hasLaterReply, serverResponseOf } from './bounce.ts'
 import { EditButton } from './edit-button.tsx'
 import { windowState } from './limits.ts'
 import { QueuedEmail } from './queued-email.tsx'
@@ -64,35 +64,58 @@ function Failure({ item, conversation, link, email, canEdit }: DeliveryStateProp
   const t = useChannelWords()
   const { me } = useDesk()
   const [isRefused, setRefused] = useState(false)
+  const [isAsking, setAsking] = useState(false)
+  const { view, items } = conversation.state
+  const isEmail = view?.channel === 'email'
   const reason = REASONS.find(each => each === outbound?.reason) ?? 'other'
-  const isBadAddress = reason === 'unreachable' && conversation.state.view?.channel === 'email'
+  const isBadAddress = reason === 'unreachable' && isEmail
   const isOpen = link && ['open', 'ending'].includes(windowState(link, Date.now()))
   // Only an email from a mail program has a Message-ID of its own, and only that program can send it again.
   const isFromMailProgram = item.from === 'system' && !!email?.message_id
   const canResend = isOpen && seq !== null && me.role !== 'viewer' && !isFromMailProgram
   const bounce = bounceOf(item)
-  const address =
-    bounce?.recipients ??
-    RECIPIENT_FIELDS.flatMap(field => email?.[field] ?? [])
-      .map(each => each.address)
-      .join(', ')
+  const recipients = RECIPIENT_FIELDS.flatMap(field => email?.[field] ?? []).map(each => each.address)
+  const address = bounce?.recipients ?? recipients.join(', ')
+  const failedFor = bounce?.recipients ?? addressesAtFailure(item, recipients, items).join(', ')
+  const isCorrected = failedFor !== address
+  const hasDetail = ['other', 'unreachable'].includes(reason)
+  const detail = serverResponseOf((bounce ? bounce.cause : hasDetail && outbound?.detail) || '')
+  const cause = detail && <span lang="en">({detail})</span>
+  const resend = () => {
+    setAsking(false)
+    if (seq !== null) conversation.resend(seq).catch(() => setRefused(true))
+  }
   return (
     <p class="meta has-error undelivered">
-      {bounce ? (
+      {bounce || (isCorrected && isBadAddress) ? (
         <span>
-          <b>{t('delivery.failed_for', { address })}</b> {bounce.cause && <span lang="en">({bounce.cause})</span>}
+          <b>{t('delivery.failed_for', { address: failedFor })}</b> {cause}
         </span>
       ) : (
         <span title={outbound?.detail}>
-          <b>{t('delivery.failed')}</b> {t(isBadAddress ? 'delivery.unreachable_email' : `delivery.${reason}`)}{' '}
-          {['other', 'unreachable'].includes(reason) && outbound?.detail && <span lang="en">({outbound.detail})</span>}
+          <b>{t('delivery.failed')}</b> {t(isBadAddress ? 'delivery.unreachable_email' : `delivery.${reason}`)} {cause}
         </span>
       )}
+      {isCorrected && <span>{t('delivery.corrected')}</span>}
       {isRefused && <span role="alert">{t('delivery.resend_failed')}</span>}
+      {/* The button stays and becomes Cancel, so that it keeps the focus and a double tap sends nothing. */}
       {canResend && (
-        <button type="button" onClick={() => void conversation.resend(seq).catch(() => setRefused(true))}>
-          {address ? t('delivery.resend_to', { address }) : t('delivery.resend')}
+        <button
+          type="button"
+          onClick={() =>
+            isAsking || (isEmail && hasLaterReply(item, conversation.state.items)) ? setAsking(!isAsking) : resend()
+          }
+        >
+          {isAsking ? t('cancel') : address ? t('delivery.resend_to', { address }) : t('delivery.resend')}
         </button>
+      )}
+      {canResend && isAsking && (
+        <>
+          <span role="alert">{t('delivery.later_reply')}</span>
+          <button type="button" onClick={resend}>
+            {t('delivery.resend_anyway')}
+          </button>
+        </>
       )}
       {canResend && canEdit && email && item.agent && <EditButton item={item} conversation={conversation} />}
     </p>

@@ -48,6 +48,14 @@ it.each([
   expect(desk.api.writeWithRetry).not.toHaveBeenCalled()
 })
 
+it('a bounced email is edited with the corrected customer', async () => {
+  const desk = deskWith()
+  const email = { of: 3, to: [{ address: 'dee' }], cc: [], bcc: [] }
+  vi.spyOn(desk.api, 'get').mockResolvedValue({ emails: [email], thread: { to: 'dee' }, customer_since: 4 })
+  await editEmail(desk, conversation, item)
+  expect(desk.drafts.get('s').envelope?.to).toEqual(['dee'])
+})
+
 it('an undo takes the default recipients from the email before the undone one', async () => {
   const desk = deskWith()
   const received = { of: 1, reply: { to: ['dee'], cc: ['kim'] } }

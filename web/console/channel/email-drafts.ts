@@ -30,7 +30,8 @@ export interface ThreadEmails {
     has_signature: boolean
     message_id?: string
     verification?: string
-    reply?: (Audience & { offered: readonly string[]; new?: readonly string[] }) | null
+    is_from_teammate?: boolean
+    reply?: (Audience & { offered: readonly string[]; new?: readonly string[]; subject?: string }) | null
   }[]
   thread: {
     subject: string
@@ -122,7 +123,9 @@ async function copyEmail({ api }: Desk, { session }: Conversation, item: Message
   const { emails, customer_since = 0 } = page
   const email = emails.find(({ of }) => of === item.seq)
   const audienceWithout = replyOf({ ...page, emails: emails.filter(other => other !== email) }, 0)?.audience
-  return { item, files, email, audienceWithout, isForEarlierCustomer: (item.seq ?? 0) < customer_since }
+  // An email that was resent after the change already has the new customer.
+  const hasCustomer = email?.to.some(({ address }) => address === page.thread?.to)
+  return { item, files, email, audienceWithout, isForEarlierCustomer: (item.seq ?? 0) < customer_since && !hasCustomer }
 }
 
 function addToDraft({ drafts }: Desk, conversation: Conversation, copy: Awaited<ReturnType<typeof copyEmail>>) {

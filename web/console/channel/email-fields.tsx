@@ -13,7 +13,7 @@ import { isReplyStarted } from '../desk/drafts.ts'
 import { envelopeProblem, RECIPIENT_FIELDS } from '../desk/envelope.ts'
 import { loadEmails } from '../email-cards/emails.ts'
 import { useScreen } from '../use-screen.ts'
-import { hintsOf, noticeOf, quotationOf, readdress, replyOf, subjectOf } from './audience.ts'
+import { emailAt, hintsOf, noticeOf, quotationOf, readdress, replyOf, subjectOf } from './audience.ts'
 import type { ThreadEmails } from './email-drafts.ts'
 import { CopyCount, EnvelopeBar } from './envelope-bar.tsx'
 import { Recipients } from './recipients.tsx'
@@ -66,7 +66,8 @@ export function EmailFields({ conversation, composer, name, statusSlot, onType }
     subject: subjectOf(reply, { ...recipients, ...draft.envelope }, sources),
     signature: true,
   }
-  const incoming = findLast(conversation.state.items, item => item.kind === 'message' && item.from === 'visitor')
+  const received = conversation.state.items.filter(item => item.kind === 'message' && item.from === 'visitor')
+  const incoming = received.at(-1)
   useChange(conversation.state.view?.link?.address, () => composer.selectTarget(null))
   useChange(incoming?.seq, () => isOpen || composer.target || drafts.resetIfEmpty(session))
   const lacksRecipient = draft.envelope?.to?.length === 0
@@ -101,7 +102,8 @@ export function EmailFields({ conversation, composer, name, statusSlot, onType }
       {label}
     </button>
   )
-  const quotation = quotationOf(loaded, envelope.reply_to ?? composer.target?.item.seq ?? incoming?.seq ?? 0, envelope)
+  const answered = findLast(received, ({ seq }) => !emailAt(loaded.emails, seq ?? 0)?.is_from_teammate)
+  const quotation = quotationOf(loaded, envelope.reply_to ?? composer.target?.item.seq ?? answered?.seq ?? 0, envelope)
   const isQuoted = envelope.quote ?? quotation?.isDefault
   const omitsQuote = loaded.thread?.quoting && quotation && !isQuoted && !quotation.isShared
   const problem = envelopeProblem(envelope) ?? (composer.uploads.some(({ failure }) => failure) ? 'failed_file' : null)
@@ -209,6 +211,7 @@ export function EmailFields({ conversation, composer, name, statusSlot, onType }
       <EnvelopeBar
         envelope={envelope}
         everyone={draft.audience ?? reply.audience}
+        highlighted={hints.added}
         isOpen={isOpen}
         onToggle={() => {
           composer.addTypedAddresses()

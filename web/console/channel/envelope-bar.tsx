@@ -10,13 +10,15 @@ interface EnvelopeBarProps {
   envelope: Envelope
   /** The recipients of Reply all. */
   everyone: Audience
+  /** The recipients whom the agent may not expect. */
+  highlighted: readonly string[]
   isOpen: boolean
   onToggle(): void
   onChoose(recipients: Partial<Audience>): void
 }
 
 /** The kind of reply, and its recipients in brief. */
-export function EnvelopeBar({ envelope, everyone, isOpen, onToggle, onChoose }: EnvelopeBarProps) {
+export function EnvelopeBar({ envelope, everyone, highlighted, isOpen, onToggle, onChoose }: EnvelopeBarProps) {
   const t = useChannelWords()
   const isAll = envelope.cc.length > 0
   const mode = (
@@ -47,7 +49,7 @@ export function EnvelopeBar({ envelope, everyone, isOpen, onToggle, onChoose }: 
         <span class="envelope-mode">{mode}</span>
       )}
       <button type="button" class="envelope-summary" title={summary} aria-expanded={isOpen} onClick={onToggle}>
-        <RecipientSummary envelope={envelope} />
+        <RecipientSummary envelope={envelope} highlighted={highlighted} />
         <Icon path={down} size={14} />
       </button>
     </div>
@@ -71,8 +73,18 @@ type Addresses = Pick<Envelope, 'to' | 'cc' | 'bcc'>
 const shownFields = (envelope: Addresses) =>
   RECIPIENT_FIELDS.filter(field => field === 'to' || envelope[field].length > 0)
 
-/** Each field shows its first address, and counts the others. If that does not fit, Cc and Bcc are only counted. */
-export function RecipientSummary({ envelope }: { envelope: Addresses }) {
+/** The addresses of a field that its summary names: the first, and all that are highlighted. */
+export const namedAddresses = (addresses: readonly string[], highlighted: readonly string[]) =>
+  addresses.filter((address, at) => at === 0 || highlighted.includes(address))
+
+/** Each field names some addresses, and counts the others. If that does not fit, Cc and Bcc are only counted. */
+export function RecipientSummary({
+  envelope,
+  highlighted = [],
+}: {
+  envelope: Addresses
+  highlighted?: readonly string[]
+}) {
   const t = useChannelWords()
   const line = useRef<HTMLSpanElement>(null)
   const fit = () => {
@@ -89,17 +101,26 @@ export function RecipientSummary({ envelope }: { envelope: Addresses }) {
   }, [])
   return (
     <span ref={line} class="envelope-recipients">
-      {shownFields(envelope).map(field => (
-        <span key={field} class="envelope-field">
-          <span class="muted">{t(`email.${field}`)}</span> <bdi class="truncate">{envelope[field][0]}</bdi>{' '}
-          {envelope[field].length > 1 && <span class="tag">+{envelope[field].length - 1}</span>}
-          {field !== 'to' && (
-            <span class="tag envelope-count" aria-hidden="true">
-              {envelope[field].length}
-            </span>
-          )}
-        </span>
-      ))}
+      {shownFields(envelope).map(field => {
+        const named = namedAddresses(envelope[field], highlighted)
+        const more = envelope[field].length - named.length
+        return (
+          <span key={field} class="envelope-field">
+            <span class="muted">{t(`email.${field}`)}</span>{' '}
+            {named.map(address => (
+              <bdi key={address} class={highlighted.includes(address) ? 'truncate tag warn' : 'truncate'}>
+                {address}
+              </bdi>
+            ))}{' '}
+            {more > 0 && <span class="tag">+{more}</span>}
+            {field !== 'to' && (
+              <span class="tag envelope-count" aria-hidden="true">
+                {envelope[field].length}
+              </span>
+            )}
+          </span>
+        )
+      })}
     </span>
   )
 }

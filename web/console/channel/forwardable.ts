@@ -7,10 +7,12 @@ import type { useChannelWords } from './words.ts'
 type Thread = Pick<ConversationState, 'session' | 'items'>
 export type Forwardable = MessageItem & { session: string }
 
+export const mergedKey = (session: string, key: string) => `${session}/${key}`
+
 /** The messages of a thread and of those merged into it, oldest first. Only the thread's own keep their keys. */
 export function forwardable(thread: Thread, sources: readonly Thread[]): Forwardable[] {
   const merged = sources.flatMap(({ session, items }) =>
-    items.map(item => ({ ...item, session, key: `${session}/${item.key}` })),
+    items.map(item => ({ ...item, session, key: mergedKey(session, item.key) })),
   )
   return [...thread.items.map(item => ({ ...item, session: thread.session })), ...merged]
     .filter((item): item is Forwardable => item.kind === 'message' && !item.isRecalled)

@@ -30,9 +30,6 @@ import { useChannelWords } from './words.ts'
 
 type Problem = Exclude<SideOutcome, 'sent'> | ReturnType<typeof envelopeProblem> | 'too_long' | 'too_many_files'
 
-/** The files of each draft. They are uploaded when it is sent, because a forward has no session before that. */
-const draftFiles = new Map<string, readonly File[]>()
-
 const sizeOf = (file: SideFile) => (file instanceof File ? file.size : file.bytes)
 
 interface SideComposerProps {
@@ -74,23 +71,23 @@ export function SideComposer({ conversation, name, side }: SideComposerProps) {
     setProblem(null)
     drafts.setEnvelope(key, { ...drafts.get(key).envelope, ...part })
   }
+  // These are uploaded when the draft is sent, because a forward has no session before that.
+  const ownFiles = drafts.files.list(key, 'side')
+  useLayoutEffect(() => drafts.files.subscribe(() => rerender(count => count + 1)), [drafts])
   const lost = useLostFiles(key, 'reply', [
-    ...(draftFiles.get(key) ?? []).map(file => file.name),
+    ...ownFiles.map(({ name }) => name),
     ...namesOf(session ? targetState.uploads.reply : []),
   ])
-  const setOwnFiles = (update: (files: readonly File[]) => readonly File[]) => {
-    draftFiles.set(key, update(draftFiles.get(key) ?? []))
-    setProblem(null)
-    rerender(count => count + 1)
-  }
   const attach = (file: File) => {
-    setOwnFiles(files => [...files, file])
+    drafts.files.add(key, 'side', file)
+    setProblem(null)
     return file.name
   }
   const picker = useFiles({ upload: attach }, [])
-  const files: SideFile[] = [...forward.files, ...(draftFiles.get(key) ?? [])]
+  const files: SideFile[] = [...forward.files, ...ownFiles.map(({ file }) => file)]
   const remove = (file: SideFile) => {
-    if (file instanceof File) setOwnFiles(own => own.filter(other => other !== file))
+    setProblem(null)
+    if (file instanceof File) drafts.files.remove(ownFiles.find(own => own.file === file)?.id ?? '')
     else forward.removeFile(file.id)
     drafts.setText(key, 'reply', withoutMarker(draft.reply, file.name))
     field.current?.focus()
@@ -121,7 +118,7 @@ export function SideComposer({ conversation, name, side }: SideComposerProps) {
     const outcome = await sender.send(message).catch(() => 'side_failed' as const)
     setSending(false)
     if (outcome !== 'sent') return setProblem(outcome)
-    draftFiles.delete(key)
+    for (const { id } of drafts.files.list(key, 'side')) drafts.files.remove(id)
     drafts.setText(key, 'reply', '')
     drafts.setFileNames(key, 'reply', [])
     drafts.setEnvelope(key, undefined)

@@ -42,7 +42,8 @@ export class SideSender {
     const keys: string[] = []
     try {
       if (!(await this.#claim(side))) return side.state.view?.state === 'open' ? 'side_not_yours' : 'side_failed'
-      keys.push(...copies.map(file => side.upload('reply', file)))
+      // The side draft still has these files, so stored copies would be listed twice after a reload.
+      keys.push(...copies.map(file => side.upload('reply', file, false)))
       await whenUploaded(side)
       const uploads = side.state.uploads.reply
       if (uploads.some(({ failure }) => failure)) return 'failed_file'

@@ -1,3 +1,4 @@
+import { useEffect } from 'preact/hooks'
 import { robot } from '../../ui/action-icons.ts'
 import { botName } from '../../ui/bot.tsx'
 import { eye } from '../../ui/console-icons.ts'
@@ -5,8 +6,10 @@ import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { personName } from '../../ui/names.ts'
 import type { ConversationState } from '../desk/conversation.ts'
+import { isTicket } from '../desk/ownership.ts'
 import { marksOf } from '../desk/tickets.ts'
 import { formatFutureTime } from '../format-time.ts'
+import { isSupervisor } from '../permissions.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 
 /** Shows the state or assignee of a conversation that is not assigned to this agent. */
@@ -14,6 +17,9 @@ export function AssignmentBanner({ state: { view } }: { state: ConversationState
   const t = useWords()
   const screen = useScreen()
   const { me, people } = useDesk()
+  // Take over depends on the teammate's status, which a large site does not push.
+  const needsSeats = view?.state === 'open' && view.agent !== me.agent && !isTicket(view) && !isSupervisor(me.role)
+  useEffect(() => (needsSeats ? screen.desk.watchSeats() : undefined), [needsSeats])
   if (!view || view.head === 0 || (view.state === 'open' && view.agent === me.agent)) return null
   const text = {
     bot: () => t('conversation.with_bot', { name: view.bot ? botName(view.bot) : '' }),

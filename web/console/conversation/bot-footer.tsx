@@ -1,12 +1,12 @@
 import type { Bot, BotRecord } from '../../protocol/frames.ts'
 import { BotBadge, botName } from '../../ui/bot.tsx'
-import { useWords } from '../../ui/console-words.ts'
 import { stepName } from './bot-steps.ts'
 import { EntryLinks } from './entry-links.tsx'
+import { usePartWords } from './part-words.ts'
 
 /** Shows, below a bot's message, which bot answered and which entries it used. */
 export function BotFooter({ bot, record, at }: { bot: Bot; record: BotRecord | undefined; at: string }) {
-  const t = useWords()
+  const t = usePartWords()
   const percent = typeof record?.confidence === 'number' && Math.round(record.confidence * 100)
   return (
     <div class="meta bot-footer">

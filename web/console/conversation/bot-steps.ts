@@ -1,4 +1,4 @@
-import type { ConsoleTranslator } from '../../ui/console-words.ts'
+import type { usePartWords } from './part-words.ts'
 
 const STEPS = [
   'handoff_intent',
@@ -13,7 +13,7 @@ const STEPS = [
 ] as const
 
 /** Returns the translated name of a step, or its API name if the step is unknown. */
-export function stepName(step: string, t: ConsoleTranslator): string {
+export function stepName(step: string, t: ReturnType<typeof usePartWords>): string {
   const known = STEPS.find(each => each === step)
   return known ? t(`bot_step.${known}`) : step
 }

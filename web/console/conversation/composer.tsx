@@ -34,11 +34,11 @@ import {
   ReplyWindow,
   SuggestedReplyList,
   SuggestionList,
+  Uploads,
 } from './lazy-parts.ts'
 import { MentionHint } from './note-text.tsx'
 import { sendAfterUploads } from './send-after-uploads.ts'
 import type { Suggestion } from './suggest.ts'
-import { Uploads } from './uploads.tsx'
 import { useComposerAssist } from './use-composer-assist.ts'
 import { useComposerFiles } from './use-composer-files.ts'
 import { useComposerFocus } from './use-composer-focus.ts'

@@ -10,7 +10,17 @@ import { EntryLinks } from './entry-links.tsx'
 import { usePartWords } from './part-words.ts'
 
 const TEXT_CHARS_MAX = 600
-const REASONS = ['requested', 'upset', 'low_confidence', 'entry', 'timeout', 'llm', 'disabled', 'taken_over'] as const
+const REASONS = [
+  'requested',
+  'upset',
+  'low_confidence',
+  'entry',
+  'timeout',
+  'llm',
+  'disabled',
+  'taken_over',
+  'needs_agent',
+] as const
 
 interface HandoffCardProps {
   handoff: Handoff

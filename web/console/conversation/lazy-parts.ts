@@ -8,6 +8,7 @@ export const NoteForm = lazy(() => import('./note-form.tsx').then(file => file.N
 export const ReplyEmail = lazy(() => import('../reply-email/reply-email.tsx').then(file => file.ReplyEmail))
 export const SlaTag = lazy(() => import('./sla-tag.tsx').then(file => file.SlaTag))
 export const SuggestionList = lazy(() => import('./suggestion-list.tsx').then(file => file.SuggestionList))
+export const Uploads = lazy(() => import('./uploads.tsx').then(file => file.Uploads))
 
 export const EncryptionBanner = lazy(() => import('../encryption/banner.tsx').then(file => file.EncryptionBanner))
 
@@ -15,6 +16,7 @@ const assistParts = () => import('./assist-parts.ts')
 export const AssistError = lazy(() => assistParts().then(file => file.AssistError))
 export const AssistMenu = lazy(() => assistParts().then(file => file.AssistMenu))
 export const AssistPreview = lazy(() => assistParts().then(file => file.AssistPreview))
+export const BotFooter = lazy(() => assistParts().then(file => file.BotFooter))
 export const HandoffCard = lazy(() => assistParts().then(file => file.HandoffCard))
 export const ReplacementBar = lazy(() => assistParts().then(file => file.ReplacementBar))
 export const SuggestedReplyList = lazy(() => assistParts().then(file => file.SuggestedReplyList))
@@ -38,6 +40,7 @@ export const EmailCard = lazy(() => emailParts().then(file => file.EmailCard))
 export const LinkedConversations = lazy(() => emailParts().then(file => file.LinkedConversations))
 export const ResolvedLine = lazy(() => emailParts().then(file => file.ResolvedLine))
 export const SideConversation = lazy(() => emailParts().then(file => file.SideConversation))
+export const SystemNote = lazy(() => emailParts().then(file => file.SystemNote))
 export const TicketFacts = lazy(() => emailParts().then(file => file.TicketFacts))
 export const TrimmedContent = lazy(() => emailParts().then(file => file.TrimmedContent))
 export const TypingTeammate = lazy(() => emailParts().then(file => file.TypingTeammate))
@@ -55,6 +58,7 @@ export function usePreload(): void {
       SuggestedReplyList,
       SuggestionList,
       ReplyEmail,
+      Uploads,
     ])
       void part.preload()
     loadPinyin().catch(() => {})

@@ -21,8 +21,7 @@ import type { MessageItem } from '../desk/timeline.ts'
 import { authorOf, type Email } from '../email-cards/emails.ts'
 import { formatFutureTime } from '../format-time.ts'
 import { useScreen } from '../use-screen.ts'
-import { BotFooter } from './bot-footer.tsx'
-import { DeliveryState, ReplyEmail, Translation, TrimmedContent } from './lazy-parts.ts'
+import { BotFooter, DeliveryState, ReplyEmail, Translation, TrimmedContent } from './lazy-parts.ts'
 import { Note } from './note.tsx'
 
 export interface MessageProps {

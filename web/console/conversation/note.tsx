@@ -10,7 +10,7 @@ import { SendFailure } from '../../ui/send-failure.tsx'
 import { AgentAvatar } from '../agent-avatar.tsx'
 import type { Conversation } from '../desk/conversation.ts'
 import type { MessageItem } from '../desk/timeline.ts'
-import { NoteForm } from './lazy-parts.ts'
+import { NoteForm, SystemNote } from './lazy-parts.ts'
 import { NoteText } from './note-text.tsx'
 
 interface NoteProps {
@@ -31,6 +31,8 @@ export function Note({ item, conversation, people, author, time, isMine, isHighl
   const [action, setAction] = useState<'edit' | 'delete' | null>(null)
   const canChange = isMine && item.seq !== null && !item.isRecalled
   const isUnreadable = item.encryption === 'unreadable' && !item.isRecalled
+  const content = { text: item.text, people, mentions: item.mentions }
+  const plain = <NoteText {...content} />
   const done = () => {
     // Keep the focus on the note. If the composer got it, the agent might send private text to the visitor.
     if (root.current?.contains(document.activeElement)) root.current.focus()
@@ -55,9 +57,10 @@ export function Note({ item, conversation, people, author, time, isMine, isHighl
         </p>
         {item.isRecalled && <small>{t('note.deleted')}</small>}
         {isUnreadable && <small>{t('e2e.unreadable')}</small>}
-        {item.text && !isUnreadable && action !== 'edit' && (
-          <NoteText text={item.text} people={people} mentions={item.mentions} />
-        )}
+        {item.text &&
+          !isUnreadable &&
+          action !== 'edit' &&
+          (item.from === 'system' ? <SystemNote {...content} until={plain} /> : plain)}
         {item.files.length > 0 && (
           <div class="attachments">
             {item.files.map(file => (

@@ -19,6 +19,10 @@ export function useComposerFocus(
     if (hadFocus.current || isWanted) field.current?.focus()
     screen.wantsFocus = false
   }, [composer.field])
+  // With the focus in the field, the next keystroke may be meant for the team.
+  useLayoutEffect(() => {
+    if (composer.isNoteOutdated && !hadFocus.current) composer.setMode('reply')
+  }, [composer.isNoteOutdated])
 
   // A menu gives the focus back to its button first.
   const focusLater = () => setTimeout(() => field.current?.focus())

@@ -315,7 +315,7 @@ test('a macro whose reply lacks a value becomes a draft instead of running', asy
   }
   await run('Order {{visitor.order}} is refunded. {{agent.name}}')
   expect(bodiesOf('macros/refund')).toEqual([])
-  expect(render().text).toBe('Order {{visitor.order}} is refunded. fern')
+  expect(render().text).toBe('Order {{visitor.order}} is refunded. demo')
   expect(render().problem).toBe('composer.macro_not_run')
   await run('{{visitor.order|Your order}} is refunded.')
   expect(bodiesOf('macros/refund')).toHaveLength(1)

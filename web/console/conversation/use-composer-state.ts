@@ -1,5 +1,5 @@
 // The composer's state. Two invariants keep a note from reaching the customer:
-// - Only the agent switches between reply and note. Sending, an assignment and the end of the conversation do not.
+// - Only the agent leaves a note that they chose, focused or wrote in. Sending, an assignment and a close do not.
 // - Each send function reads only its own draft and its own uploads. A note is edited in the log, not here.
 
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
@@ -185,6 +185,9 @@ export function useComposerState(conversation: Conversation) {
     isMerged: Boolean(mergeTarget) || conversation.isClosedByMerge,
     mergeTarget,
     hasReply,
+    /** The empty note field is shown only because the conversation was not this agent's, and now it is. */
+    isNoteOutdated:
+      field === 'note' && conversation.isMine && !draft.isNote && !draft.note && !draft.noteFileNames.length,
     envelope,
     isAddressed,
     addressAdders,

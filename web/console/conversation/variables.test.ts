@@ -13,13 +13,12 @@ const values = {
   ticketNumber: 1042,
   site: 'shop',
   displayName: null,
-  username: 'ann',
 }
 
 test.each([
   ['{{ visitor.city }} {{site}} {{visitor.plan}}', 'Oslo shop {{site}}'],
   ['Hi {{visitor.name| there }}{{visitor.age|}}', 'Hi there'],
-  ['{{agent.name}} of {{agent.name|our team}}', 'ann of our team'],
+  ['{{agent.name}} of {{agent.name|our team}}', 'shop of our team'],
   ['#{{ticket.number}}: {{visitor.company}}, {{visitor.email}}', '#1042: Larch, mia@example.org'],
   ['Thank you, {{visitor.name}}!', 'Thank you, {{visitor.name}}!'],
 ])('%s becomes %s', (text, filled) => {
@@ -29,5 +28,6 @@ test.each([
 test('unfilled visitor variables are found, except in code', () => {
   expect(findUnfilled('Hi {{visitor.name}}')).toEqual({ variable: '{{visitor.name}}', from: 3, to: 19 })
   expect(findUnfilled(fillVariables('#{{ticket.number}}', { ...values, ticketNumber: null }))?.from).toBe(1)
+  expect(findUnfilled(fillVariables('Dear {{customer.name}}', values))?.variable).toBe('{{customer.name}}')
   expect(findUnfilled('Write `{{visitor.name}}` or {{total}}')).toBeNull()
 })

@@ -9,14 +9,14 @@ export interface VariableValues {
   view: ConversationView | null
   customer: ConversationCustomer['customer'] | undefined
   ticketNumber: number | null | undefined
+  /** The name that visitors see. */
   site: string
   displayName: string | null
-  username: string
 }
 
 const VARIABLE = /\{\{([^{}|]{0,256})(?:\|([^{}]{0,256}))?\}\}/g
 /** Code is skipped, so that an agent can still send a template as an example. */
-const CODE_OR_UNFILLED = /`[^`]*`|(\{\{\s*(?:visitor\.[^{}|]{1,256}|ticket\.number\s*)\}\})/g
+const CODE_OR_UNFILLED = /`[^`]*`|(\{\{\s*[a-z_]{1,32}\.[^{}|]{1,256}\}\})/g
 
 export function valuesOf(
   { account, replies, tickets }: Desk,
@@ -26,18 +26,17 @@ export function valuesOf(
     view,
     customer: customer?.customer,
     ticketNumber: tickets.get(session)?.number,
-    site: account.site,
-    username: account.name,
+    site: replies.cached.siteName || account.site,
     displayName: replies.cached.displayName,
   }
 }
 
 export function fillVariables(text: string, values: VariableValues): string {
-  const { site, displayName, username, ticketNumber } = values
+  const { site, displayName, ticketNumber } = values
   return text.replace(VARIABLE, (variable, spacedName: string, spacedFallback?: string) => {
     const [name, fallback] = [spacedName.trim(), spacedFallback?.trim()]
     if (name === 'site') return site
-    if (name === 'agent.name') return displayName || fallback || username
+    if (name === 'agent.name') return displayName || fallback || site
     if (name === 'ticket.number' && ticketNumber) return String(ticketNumber)
     const value = name.startsWith('visitor.') ? visitorValue(name.slice('visitor.'.length), values) : null
     return value ?? fallback ?? variable
@@ -50,7 +49,7 @@ function visitorValue(name: string, { view, customer }: VariableValues): string 
   return known.get(name) || (view && factOf(view, name))
 }
 
-/** Returns the first variable of the visitor or the ticket that has not been filled in. */
+/** Returns the first variable that has no value or is unknown, such as `{{customer.name}}`. */
 export function findUnfilled(text: string): { variable: string; from: number; to: number } | null {
   for (const { 1: variable, index } of text.matchAll(CODE_OR_UNFILLED)) {
     if (variable) return { variable, from: index, to: index + variable.length }

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { type Address, canEdit, findOwner, freeAttribute } from './address.ts'
-import type { Customer, CustomerProfile } from './customer.ts'
+import { type Address, canEdit, findOwner, findOwnerForSession, freeAttribute } from './address.ts'
+import { type Customer, type CustomerProfile, keepsDetails } from './customer.ts'
 
 const address = (origin: string, attribute: string | null, session = 'user') =>
   ({ origin, attribute, session }) as Address
@@ -45,4 +45,25 @@ it('finds the other customer whom an address would merge', async () => {
   expect(await ownerOf({ session: 'kit' }, true, 'nikit@home.example')).toBeUndefined()
   expect(await ownerOf({ session: 'kit', user: '2' }, true)).toBeUndefined()
   expect(await ownerOf({ session: 'own' }, true)).toBeUndefined()
+})
+
+it("an address links a chat only if it is not its own customer's", async () => {
+  const ownerFor = async (own: string) => {
+    const kit = { session: 'kit' }
+    const found = { customers: [kit], customer: kit, addresses: [{ address: 'kit@home.example', links: true }] }
+    const get = async (path: string) => (path === 'customers/chat' ? { session: own } : found)
+    const api = { get } as unknown as Parameters<typeof findOwner>[0]
+    return (await findOwnerForSession(api, 'chat', 'kit@home.example'))?.session
+  }
+  expect(await ownerFor('chat')).toBe('kit')
+  expect(await ownerFor('kit')).toBeUndefined()
+})
+
+it('a merge keeps the main address of the chosen customer, a user or a known customer', () => {
+  const from = (source: string, links = false) =>
+    ({ identities: [{ source }], addresses: [{ links }] }) as unknown as CustomerProfile
+  expect(keepsDetails(from('channel'), from('added'))).toBe(true)
+  expect(keepsDetails(from('added'), from('user'))).toBe(false)
+  expect(keepsDetails(from('anonymous'), from('channel'))).toBe(false)
+  expect(keepsDetails(from('anonymous', true), from('added'))).toBe(true)
 })

@@ -27,6 +27,10 @@ export async function findOwner(api: Pick<SiteApi, 'get'>, own: Customer, text: 
     ?.customer
 }
 
+/** The other customer to whom saving this address would link a conversation. */
+export const findOwnerForSession = async (api: Pick<SiteApi, 'get'>, session: string, text: string) =>
+  findOwner(api, await api.get<Customer>(`customers/${session}`), text)
+
 /** Only attributes can be edited. A chat that its visitor signed in from passes edits on to the user. */
 export function canEdit({ session, attribute }: Address, { identities }: CustomerProfile, role: Role): boolean {
   const holder = identities.find(({ details }) => details.session === session)

@@ -18,6 +18,14 @@ export const customerName = ({ session, name, email, phone, user }: Customer, t:
 export const mergeCustomers = (api: Pick<SiteApi, 'write'>, session: string, parent: string) =>
   api.write('PUT', `customers/${session}/parent`, { parent })
 
+/** Whether `parent` keeps their name and main address when `other` is merged into them. It repeats the node's rule. */
+export function keepsDetails(parent: CustomerProfile, other: CustomerProfile): boolean {
+  const isUser = ({ identities }: CustomerProfile) => identities[0]?.source === 'user'
+  const isAnonymous = ({ identities }: CustomerProfile) => identities.every(({ source }) => source === 'anonymous')
+  if (isUser(other)) return isUser(parent)
+  return !isAnonymous(parent) || parent.addresses.some(({ links }) => links) || isAnonymous(other)
+}
+
 /** The site's own visitor attributes. It skips `phone`, which older sites defined before it was built in. */
 export async function fetchAttributes(api: Pick<SiteApi, 'get'>): Promise<AttributeView[]> {
   const { attributes } = await api.get<{ attributes: AttributeView[] }>('attributes')

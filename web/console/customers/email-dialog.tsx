@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
+import { splitAddresses } from '../channel/addresses.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
-import { normalizeContact } from '../visitor/contact.ts'
 import { FormDialog } from '../visitor/form-dialog.tsx'
 import { useCustomerWords } from './words.ts'
 
@@ -31,7 +31,8 @@ export function EmailDialog({ mailboxes, to, onClose }: { mailboxes: Mailboxes; 
   const [from, setFrom] = useState(mailboxes[0]?.name ?? '')
   const start = async (data: FormData) => {
     const path = `mailboxes/${encodeURIComponent(from)}/sessions`
-    const body = { to: normalizeContact('email', String(data.get('to'))), subject: data.get('subject') }
+    // The node refuses a list of several addresses.
+    const body = { to: splitAddresses(String(data.get('to'))).join(', '), subject: data.get('subject') }
     const { session } = await screen.desk.api.write<SiteResponse<'NewEmail'>>('POST', path, body)
     await screen.desk.conversation(session).refresh()
     screen.select(session)

@@ -7,7 +7,7 @@ const YES = new Set(['true', 'yes', 'y', '1', 'wahr', 'ja', '是'])
 const NO = new Set(['false', 'no', 'n', '0', 'falsch', 'nein', '否'])
 const MONTHS = 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' ')
 
-const NUMERIC_DATE = /^(\d\d?)([-/.])(\d\d?)\2(\d{4})(?:$|[ t]\d{1,2}:\d\d)/
+const NUMERIC_DATE = /^(\d\d?)([-/.])(\d\d?)\2(\d{4}|\d\d)(?:$|[ t]\d{1,2}:\d\d)/
 
 /** How a column writes dates and numbers. A field is undefined if no cell shows it, or if cells disagree. */
 export interface ColumnFormat {
@@ -19,7 +19,7 @@ export interface ColumnFormat {
 
 export function detectFormat(cells: readonly string[], delimiter: string): ColumnFormat {
   const [orders, marks] = [new Set<boolean>(), new Set<string>()]
-  for (const text of cells.map(fold)) {
+  for (const text of cells.map(cell => withoutCurrency(fold(cell)))) {
     const [, first, , second] = NUMERIC_DATE.exec(text) ?? []
     if (Number(first) > 12 !== Number(second) > 12) orders.add(Number(first) > 12)
     const [, short, grouped] = /\d([.,])(?:\d\d?|\d{4,})[)-]?$|[.,]\d{3}([.,])\d{3}[)-]?$/.exec(text) ?? []
@@ -37,10 +37,11 @@ export function parseAttribute({ type, options }: AttributeView, cell: string, f
   const text = fold(cell)
   if (type === 'choice') return options.includes(cell) ? cell : (options.find(each => fold(each) === text) ?? null)
   if (type === 'boolean') return YES.has(text) ? 'true' : NO.has(text) ? 'false' : null
-  return type === 'date' ? parseDate(text, format) : parseNumber(text, format)
+  return type === 'date' ? parseDate(text, format) : parseNumber(withoutCurrency(text), format)
 }
 
 const fold = (text: string) => toHalfWidth(text).toLowerCase()
+const withoutCurrency = (text: string) => text.replace(/\s*\p{Sc}\s*/u, '')
 
 /** Expands scientific notation such as 2.5000E+04, unless rounding has dropped digits. */
 export function expandExponent(text: string): string {
@@ -72,13 +73,14 @@ function parseDate(cell: string, { isDayFirst }: ColumnFormat): string | null {
   const text = cell.replace(/[ t]\d{1,2}:\d\d.*$/, '')
   const [, ...yearFirst] = /^(\d{4}) ?[-/.年] ?(\d\d?) ?[-/.月] ?(\d\d?) ?日?$/.exec(text) ?? []
   if (yearFirst.length > 0) return isoDate(yearFirst)
-  const named = /^(?:(\d\d?)[ -]([a-z]{3,9})|([a-z]{3,9})\.? (\d\d?)),?[ -](\d{4})$/.exec(text)
+  const named = /^(?:(\d\d?)[ -]([a-z]{3,9})|([a-z]{3,9})\.? (\d\d?)),?[ -](\d{4}|\d\d)$/.exec(text)
   if (named) {
     const month = MONTHS.indexOf((named[2] ?? named[3] ?? '').slice(0, 3)) + 1
-    return isoDate([named[5], month, named[1] ?? named[4]].map(String))
+    return isoDate([fullYear(named[5]), month, named[1] ?? named[4]].map(String))
   }
-  const [, first = '', mark, second = '', year = ''] = NUMERIC_DATE.exec(text) ?? []
+  const [, first = '', mark, second = '', digits] = NUMERIC_DATE.exec(text) ?? []
   if (!mark) return null
+  const year = fullYear(digits)
   const [dayFirst, monthFirst] = [isoDate([year, second, first]), isoDate([year, first, second])]
   // Only countries that put the day first write dates with periods.
   if (mark === '.' || dayFirst === monthFirst) return dayFirst
@@ -86,6 +88,9 @@ function parseDate(cell: string, { isDayFirst }: ColumnFormat): string | null {
   if (isDayFirst === undefined) return null
   return isDayFirst ? dayFirst : monthFirst
 }
+
+/** Excel reads the years 00 to 29 as 2000 to 2029, and 30 to 99 as 1930 to 1999. */
+const fullYear = (year = '') => (year.length === 2 ? `${Number(year) < 30 ? 20 : 19}${year}` : year)
 
 function isoDate(parts: readonly string[]): string | null {
   const iso = parts.map(part => part.padStart(2, '0')).join('-')

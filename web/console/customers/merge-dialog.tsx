@@ -3,10 +3,11 @@ import { person, search } from '../../ui/console-icons.ts'
 import { Picker } from '../../ui/picker.tsx'
 import { sanitizeName } from '../../ui/text.ts'
 import { attributeTitle } from '../attribute-title.ts'
+import { useLoaded } from '../use-loaded.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { CONTACT_FIELDS } from '../visitor/contact.ts'
 import { FormDialog } from '../visitor/form-dialog.tsx'
-import { type Customer, customerName, mergeCustomers } from './customer.ts'
+import { type Customer, type CustomerProfile, customerName, keepsDetails, mergeCustomers } from './customer.ts'
 import './customers.css'
 import { useCustomers } from './use-customers.ts'
 import { useCustomerWords } from './words.ts'
@@ -79,6 +80,10 @@ function MergePreview({ customer, other, reason, onMerged, onClose }: MergeProps
   const { api } = useScreen().desk
   const { attributes } = useDesk()
   const merge = () => mergeCustomers(api, other.session, customer.session).then(onMerged)
+  const profile = ({ session }: Customer) => api.get<CustomerProfile>(`customers/${session}/profile`)
+  const isKept = useLoaded(`${customer.session} ${other.session}`, async () =>
+    keepsDetails(...(await Promise.all([profile(customer), profile(other)]))),
+  )
   const row = (title: string, read: (each: Customer) => string | null | undefined) =>
     [title, read(customer) ?? '', read(other) ?? ''].map(sanitizeName)
   const rows = [
@@ -111,6 +116,7 @@ function MergePreview({ customer, other, reason, onMerged, onClose }: MergeProps
           ))}
         </tbody>
       </table>
+      <p role="status">{typeof isKept === 'boolean' && t(isKept ? 'merge.keeps_this' : 'merge.keeps_other')}</p>
       <p>{t('merge.warning')}</p>
     </FormDialog>
   )

@@ -20,6 +20,7 @@ import type { Store } from '../../protocol/store.ts'
 import { withStoredText } from '../../protocol/stored-text.ts'
 import { FILE_BYTES_MAX, LARGE_FILE_BYTES_MAX, Uploads } from '../../protocol/uploads.ts'
 import { findLast } from '../../ui/list.ts'
+import type { DraftFiles } from './draft-files.ts'
 import type { Mode } from './drafts.ts'
 import type { DeskEncryption } from './encryption.ts'
 import { applyEvent, type InboxRow, lastConversation, needsRefresh, rowFromConversation } from './inbox-row.ts'
@@ -71,6 +72,7 @@ export interface ConversationState {
 export interface ConversationOptions {
   api: SiteApi
   store: Store
+  files: DraftFiles
   encryption: DeskEncryption
   /** The agent's ID, and the key under which the device stores their unsent messages. */
   me: string
@@ -94,6 +96,9 @@ export class Conversation extends Observable<ConversationState> {
   readonly #botStream = new BotStream(() => this.#changed())
   readonly #outbox: Outbox
   readonly #uploads: Record<Mode, Uploads>
+  /** Makes an upload's key differ from that of the file's earlier uploads, whose encrypted bytes were different. */
+  readonly #uploadSuffix = `-${randomId(4)}`
+  readonly #stopFiles: () => void
   readonly #acceptedKeys = new Set<string>()
   #view: ConversationView | null = null
   #customer: ConversationCustomer | null = null
@@ -154,6 +159,8 @@ export class Conversation extends Observable<ConversationState> {
       reply: createUploads(() => replyBytesMax(this.#view)),
       note: createUploads(() => LARGE_FILE_BYTES_MAX),
     }
+    this.#stopFiles = options.files.subscribe(() => this.#syncUploads())
+    this.#syncUploads()
     // Messages that an earlier page left unsent are older, so they are loaded before anything is sent.
     const identity = { visitor: options.me, session, token: '' }
     void this.#outbox
@@ -493,7 +500,7 @@ export class Conversation extends Observable<ConversationState> {
   /** Returns false if the message is empty or too large, in which case the composer keeps it. */
   sendMessage(text: string, { files = [], replyTo, email }: MessageOptions = {}): boolean {
     if (isTooLong(text) || files.length > FILES_MAX) return false
-    const sent = this.#uploads.reply.take(files)
+    const sent = this.#takeUploads('reply', files)
     if (!text.trim() && !sent.length) return false
     if (this.#view?.channel === 'email') this.setTyping(false)
     this.#typedAt = 0
@@ -507,7 +514,7 @@ export class Conversation extends Observable<ConversationState> {
 
   sendNote(text: string, mentions: readonly string[] = [], files: readonly string[] = []): boolean {
     if (isTooLong(text) || files.length > FILES_MAX) return false
-    const sent = this.#uploads.note.take(files)
+    const sent = this.#takeUploads('note', files)
     if (!text.trim() && !sent.length) return false
     const note = { text, mentions, ...(sent.length > 0 && { attachments: sent.map(({ id }) => id) }) }
     this.#outbox.add({ note }, sent)
@@ -565,14 +572,32 @@ export class Conversation extends Observable<ConversationState> {
     this.#outbox.discard(key)
   }
 
-  upload(mode: Mode, file: File): string {
-    const key = randomId(12)
-    this.#uploads[mode].add(key, file)
-    return key
+  upload(mode: Mode, file: File, isStored = true): string {
+    return this.#options.files.add(this.session, mode, file, isStored) + this.#uploadSuffix
   }
 
   cancelUpload(key: string): void {
-    for (const uploads of Object.values(this.#uploads)) uploads.cancel(key)
+    this.#options.files.remove(key.slice(0, -this.#uploadSuffix.length))
+  }
+
+  /** Gives each of the drafts' files an upload, and cancels the others. */
+  #syncUploads() {
+    for (const mode of ['reply', 'note'] as const) {
+      const uploads = this.#uploads[mode]
+      const stale = new Set(uploads.list.map(({ key }) => key))
+      for (const { id, file } of this.#options.files.list(this.session, mode))
+        if (!stale.delete(id + this.#uploadSuffix)) uploads.add(id + this.#uploadSuffix, file)
+      for (const key of stale) uploads.cancel(key)
+    }
+  }
+
+  #takeUploads(mode: Mode, keys: readonly string[]) {
+    // Each file leaves its draft before the next is taken, or it would be uploaded again.
+    return keys.flatMap(key => {
+      const sent = this.#uploads[mode].take([key])
+      if (sent.length) this.cancelUpload(key)
+      return sent
+    })
   }
 
   setTyping(isTyping: boolean): void {
@@ -600,6 +625,7 @@ export class Conversation extends Observable<ConversationState> {
   }
 
   stop(): void {
+    this.#stopFiles()
     this.#botStream.clear()
     clearTimeout(this.#typingTimer)
     clearTimeout(this.#refreshTimer)

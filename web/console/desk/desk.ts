@@ -5,6 +5,7 @@ import { type Account, clearAccount, saveAccount } from '../../api/account.ts'
 import { fetchPeople } from '../../api/people.ts'
 import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
 import { isTemporary, SiteApi } from '../../api/site-api.ts'
+import { accountKey } from '../../api/stored-drafts.ts'
 import type {
   AttributeView,
   ConversationView,
@@ -147,7 +148,7 @@ export class Desk extends Observable<DeskState> {
   #siteRequests = { started: 0, shown: 0 }
   #sitePushedAt = Number.NEGATIVE_INFINITY
   #isLoggingOut = false
-  #stopNetwork = () => {}
+  #stopListeners: (() => void)[] = []
 
   constructor(account: Account, options: DeskOptions) {
     super()
@@ -155,7 +156,7 @@ export class Desk extends Observable<DeskState> {
     this.#options = options
     this.#store = options.store ?? deferredStore(openStore())
     this.api = new SiteApi(options.nodes, account.token, () => this.#end())
-    this.replies = new Replies(this.api)
+    this.replies = new Replies(this.api, account.site)
     this.suggestedReplies = new SuggestedReplies(this.api)
     this.tickets = new Tickets(this.api, () => this.#state.people.length)
     this.assist = new Assist(this.api)
@@ -163,7 +164,7 @@ export class Desk extends Observable<DeskState> {
     this.encryption.subscribe(() => {
       for (const conversation of this.#conversations.values()) void conversation.decryptAgain()
     })
-    this.drafts = new Drafts(this.#store, this.#accountKey)
+    this.drafts = new Drafts(this.#store, accountKey(account))
     const fallback = new Fallback({ mayStore: () => true, onBetterTransport: () => this.#connection.restartWhenIdle() })
     this.#connection = new Connection(options.nodes, options.connect ?? fallback.connect, {
       hello: () => {
@@ -203,15 +204,8 @@ export class Desk extends Observable<DeskState> {
     }
   }
 
-  get #accountKey() {
-    return `console/${this.account.site}/${this.account.agent}`
-  }
-
   async start(): Promise<void> {
-    const stops = [onWake(() => this.#wake()), onNetworkChange(slept_ms => this.#connection.wake(slept_ms))]
-    this.#stopNetwork = () => {
-      for (const stop of stops) stop()
-    }
+    this.#stopListeners = [onWake(() => this.#wake()), onNetworkChange(slept_ms => this.#connection.wake(slept_ms))]
     await this.drafts.load()
     const { agent } = await this.#loadMe()
     this.#set({ me: { agent: agent.agent, name: agent.name, role: agent.role } })
@@ -234,7 +228,7 @@ export class Desk extends Observable<DeskState> {
   }
 
   stop(): void {
-    this.#stopNetwork()
+    for (const stop of this.#stopListeners) stop()
     this.#connection.close()
     this.api.stop()
     clearTimeout(this.#refreshTimer)
@@ -246,6 +240,7 @@ export class Desk extends Observable<DeskState> {
 
   #end() {
     this.stop()
+    if (this.#isLoggingOut) this.drafts.discard()
     clearAccount(this.api.token)
     this.#options.onLogout(!this.#isLoggingOut)
   }
@@ -329,9 +324,10 @@ export class Desk extends Observable<DeskState> {
     const conversation = new Conversation(session, {
       api: this.api,
       store: this.#store,
+      files: this.drafts.files,
       encryption: this.encryption,
       me: this.account.agent,
-      account: this.#accountKey,
+      account: accountKey(this.account),
       request: (verb, body, onAnswer) => this.#connection.request(verb, body, onAnswer),
       base: () => this.#connection.base,
       onChange: changed => this.#updateMine(changed),

@@ -1,9 +1,11 @@
 // An agent's unsent text for each conversation. It is stored on the device and shared by all tabs.
 // Invariant: a reply and a note are separate texts, and nothing here copies one into the other.
 
+import { DRAFT_ROW, deleteDrafts } from '../../api/stored-drafts.ts'
 import type { EmailEnvelope } from '../../protocol/frames.ts'
 import { Observable } from '../../protocol/observable.ts'
-import type { Store } from '../../protocol/store.ts'
+import { memoryStore, type Store } from '../../protocol/store.ts'
+import { DraftFiles } from './draft-files.ts'
 import type { Audience } from './envelope.ts'
 
 export type Mode = 'reply' | 'note'
@@ -21,7 +23,7 @@ export interface ForwardChoices {
 export interface Draft {
   reply: string
   note: string
-  /** The names of the reply's files, and of the note's. The files themselves do not survive a reload. */
+  /** The names of the reply's files, and of the note's. They reveal a file that the device could not store. */
   fileNames: readonly string[]
   noteFileNames: readonly string[]
   /** The fields of an email that the agent has changed. */
@@ -40,19 +42,20 @@ type Change =
   | [session: string, 'envelope', EmailEnvelope | undefined]
   | [session: string, 'audience', Audience | undefined]
   | [session: string, 'forward', ForwardChoices | undefined]
+  | [file: string, 'removed', undefined]
 
 const EMPTY: Draft = { reply: '', note: '', fileNames: [], noteFileNames: [], isNote: false }
-const WRITE_AFTER_MS = 300
 export const FILE_NAMES = { reply: 'fileNames', note: 'noteFileNames' } as const
 
 export const hasContent = ({ reply, fileNames }: Draft) => Boolean(reply || fileNames.length)
 export const isReplyStarted = (draft: Draft) => hasContent(draft) || Boolean(draft.envelope)
 
 export class Drafts extends Observable {
+  readonly files: DraftFiles
   #store: Store
   #account: string
   #drafts = new Map<string, Draft>()
-  #timer: ReturnType<typeof setTimeout> | undefined
+  #writesInFlight = 0
   #changed = new Set<string>()
   #tabs: BroadcastChannel | null = null
 
@@ -60,15 +63,19 @@ export class Drafts extends Observable {
     super()
     this.#store = store
     this.#account = account
+    this.files = new DraftFiles(store, account, id =>
+      this.#tabs?.postMessage([id, 'removed', undefined] satisfies Change),
+    )
   }
 
   /** Loads the stored drafts, and follows the other tabs until `stop`. */
   async load(): Promise<void> {
-    const loading = this.#read()
+    const loading = Promise.all([this.#read(), this.files.load()])
     this.#tabs = new BroadcastChannel(`everdesk.drafts.${this.#account}`)
     this.#tabs.onmessage = async ({ data: [session, mode, text] }: MessageEvent<Change>) => {
       await loading
-      this.#apply(session, { [mode]: text })
+      if (mode === 'removed') this.files.forget(session)
+      else this.#apply(session, { [mode]: text })
     }
     await loading
   }
@@ -77,6 +84,12 @@ export class Drafts extends Observable {
     this.#flush()
     this.#tabs?.close()
     this.#tabs = null
+  }
+
+  /** Deletes all drafts from the device. Later changes, such as those of a closing composer, are not stored. */
+  discard(): void {
+    void deleteDrafts(this.#store, this.#account)
+    this.#store = memoryStore()
   }
 
   get(session: string): Draft {
@@ -127,7 +140,7 @@ export class Drafts extends Observable {
   }
 
   async #read() {
-    const rows = await this.#store.list<[string, Draft]>(['console draft', this.#account]).catch(() => [])
+    const rows = await this.#store.list<[string, Draft]>([DRAFT_ROW, this.#account]).catch(() => [])
     for (const [session, draft] of rows)
       if (!this.#drafts.has(session))
         this.#apply(session, hasContent(draft) || draft.forward ? draft : { ...draft, envelope: undefined })
@@ -146,19 +159,24 @@ export class Drafts extends Observable {
   #save(session: string, change: Partial<Draft>) {
     this.#apply(session, change)
     this.#changed.add(session)
-    this.#timer ??= setTimeout(() => this.#flush(), WRITE_AFTER_MS)
+    // A delay would lose the last change in a reload. Changes during a write share the next one.
+    if (this.#writesInFlight === 0) this.#flush()
   }
 
   #flush() {
-    clearTimeout(this.#timer)
-    this.#timer = undefined
     const rows = Array.from(this.#changed, session => {
       const draft = this.get(session)
-      const key = ['console draft', this.#account, session]
+      const key = [DRAFT_ROW, this.#account, session]
       const isEmpty = !isReplyStarted(draft) && !draft.note && !draft.noteFileNames.length && !draft.forward
       return [key, isEmpty ? undefined : [session, draft]] as const
     })
     this.#changed.clear()
-    if (rows.length) this.#store.write(rows).catch(() => {})
+    if (rows.length === 0) return
+    this.#writesInFlight++
+    const next = () => {
+      this.#writesInFlight--
+      this.#flush()
+    }
+    this.#store.write(rows).then(next, next)
   }
 }

@@ -67,6 +67,14 @@ it('a ticket waits again after an undo, and the server decides since when', () =
   expect(mergeRows({ ...rowAfter(2), waitingSince: 900 }, rowAfter(2)).waitingSince).toBe(900)
 })
 
+it('a ticket that was answered from a mail program is read until the next email', () => {
+  const { view, events } = sessionOf({ kind: 'message', from: visitor, text: 'My tent leaks' })
+  const own = rowFromConversation({ ...view, channel: 'email' }, events)
+  const listed = { ...own, waitingSince: null, unread: 0 }
+  expect(mergeRows(listed, own).unread).toBe(0)
+  expect(mergeRows(listed, { ...own, at: own.at + 1 }).unread).toBe(1)
+})
+
 it("names a ticket after its customer, not after the sender's mail program", () => {
   const { view } = sessionOf()
   const facts = [{ name: 'name', value: 'mp77' }]

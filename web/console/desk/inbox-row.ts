@@ -156,6 +156,8 @@ export const mergeRows = (listed: InboxRow, own: InboxRow): InboxRow => ({
   waitingSince: own.waitingSince && (listed.waitingSince ?? own.waitingSince),
   // Whose turn it is in a ticket depends on recipients and deliveries, which only the server knows.
   ...(isTicket(own) && own.state === listed.state && { waitingSince: listed.waitingSince, sla: listed.sla }),
+  // The answer may have come from a mail program.
+  ...(isTicket(own) && !listed.waitingSince && own.at <= listed.at && { unread: Math.min(own.unread, listed.unread) }),
 })
 
 /** Returns a detail of the visitor. A stored attribute takes precedence over a fact that their page reports. */

@@ -20,7 +20,7 @@ import { type InboxRow, mergeRows, rowFromView } from './inbox-row.ts'
 import { isTicket } from './ownership.ts'
 import { pollInterval, reloadInterval } from './poll-interval.ts'
 import { RowLoader } from './row-loader.ts'
-import { searchMessages } from './search-messages.ts'
+import { searchMessages, searchNumber } from './search-messages.ts'
 import { type SearchItems, searchPages } from './search-pages.ts'
 import { SessionTeams } from './session-teams.ts'
 import { plainSnippet } from './snippet.ts'
@@ -444,7 +444,8 @@ export class Lists extends Observable<ListState> {
   }
 
   /**
-   * Returns the customers whose name or email matches, then the conversations with a matching message, newest first.
+   * Returns the conversation with this number, the customers whose name or email matches, and then the conversations
+   * with a matching message, newest first.
    */
   async #fetchHits(view: ViewId): Promise<SearchItems<SearchResult>> {
     const filters = filtersOf(view, this.#state.saved)
@@ -452,20 +453,23 @@ export class Lists extends Observable<ListState> {
     const { api } = this.#desk
     const { q, by, ...others } = filters
     const byName = `inbox?who=${encodeURIComponent(q ?? '')}&${queryOf(others)}`
-    const [messages, customers] = await Promise.all([
+    const [messages, customers, numbered] = await Promise.all([
       // Names can still match while the message search fails.
       searchMessages(api, `limit=${HITS_MAX}&${queryOf(filters)}`).catch(error => {
         if (!isTemporary(error)) throw error
       }),
       q && !by ? searchPages<LineView>(api, byName, 'lines', HITS_MAX) : { items: [], isPartial: false },
+      // The lookup by number cannot apply other filters.
+      searchNumber(api, q && Object.keys(filters).length === 1 ? q : ''),
     ])
-    if (!messages && customers.items.length === 0) throw new Error('the search is unavailable')
-    const found = new Map<string, SearchResult>(customers.items.map(({ session }) => [session, { session }]))
+    const named = [...numbered.items, ...customers.items]
+    if (!messages && named.length === 0) throw new Error('the search is unavailable')
+    const found = new Map<string, SearchResult>(named.map(({ session }) => [session, { session }]))
     for (const hit of messages?.hits ?? []) {
       const { session, seq } = hit
       if (!found.get(session)?.hit) found.set(session, { session, hit: { seq, snippet: plainSnippet(hit) } })
     }
-    const isPartial = !messages || messages.partial || customers.isPartial
+    const isPartial = !messages || messages.partial || customers.isPartial || numbered.isPartial
     // Results that are already shown stay until a complete response replaces them.
     for (const shown of isPartial ? this.#results : []) {
       if (!messages || !found.has(shown.session)) found.set(shown.session, shown)

@@ -29,6 +29,10 @@ export const isOffline = ({ state, reachable }: SeatView) => state === 'offline'
 export const isPresent = (seat: SeatView) => !isOffline(seat) && seat.state !== 'away' && !seat.out_of_office
 export const isFree = (seat: SeatView) => isPresent(seat) && seatLoad(seat) < seat.capacity
 
+/** Any agent can take over the chats of a teammate who is away or offline. */
+export const isAbsent = (site: DeskView | null, agent: string | null) =>
+  Boolean(site?.seats.some(seat => seat.agent === agent && !isPresent(seat)))
+
 /** Whether a conversation can be transferred to this seat. */
 export function canReceive(site: DeskView | null, seat: SeatView, transfer: { isTicket: boolean; canForce: boolean }) {
   if (seat.out_of_office) return false

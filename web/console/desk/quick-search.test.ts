@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { SiteApi } from '../../api/site-api.ts'
-import { quickSearch, ticketNumberIn } from './quick-search.ts'
+import { quickSearch } from './quick-search.ts'
+import { searchNumber, ticketNumberIn } from './search-messages.ts'
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => {
@@ -23,8 +24,24 @@ async function search({ status = 200, delay_ms = 0, partial = false, isShardDown
   return reports
 }
 
-test('a ticket number can be typed in full-width characters', () => {
-  expect(['#42', '＃４２', '42', '#4x'].map(ticketNumberIn)).toEqual(['42', '42', undefined, undefined])
+test('only a number is looked up as a ticket', async () => {
+  vi.stubGlobal('fetch', async (url: string) =>
+    Response.json({ tickets: [{ session: new URL(url).searchParams.get('number') }], partial: false }),
+  )
+  const api = new SiteApi(['http://node/'], 'at_1', () => {})
+  expect((await searchNumber(api, '#42')).items).toEqual([{ session: '42' }])
+  expect((await searchNumber(api, 'tent')).items).toEqual([])
+})
+
+test('a ticket number can be typed without # or in full-width characters', () => {
+  expect(['#42', '＃４２', '42', '# 42', '#4x', '0170'].map(ticketNumberIn)).toEqual([
+    '42',
+    '42',
+    '42',
+    '42',
+    undefined,
+    undefined,
+  ])
 })
 
 test('a complete search is reported once', async () => {

@@ -2,7 +2,7 @@
 import type { SiteResponse } from '../../api/schemas.ts'
 import { isTemporary, type SiteApi } from '../../api/site-api.ts'
 import type { HitView } from '../../api/types.ts'
-import { searchMessages } from './search-messages.ts'
+import { searchMessages, searchNumber } from './search-messages.ts'
 import { searchPages } from './search-pages.ts'
 import type { Ticket } from './tickets.ts'
 
@@ -26,9 +26,6 @@ export interface QuickSearchResults {
 
 export const NO_RESULTS: QuickSearchResults = { status: 'done', hits: [], customers: [] }
 
-/** Returns 42 for `#42`, also in the full-width characters of a Chinese input method. */
-export const ticketNumberIn = (text: string) => /^#(\d{1,15})$/.exec(text.normalize('NFKC'))?.[1]
-
 /**
  * Reports both kinds of results together, so that the options move only once. If the search is slow, it also reports
  * the results that it has so far. It never rejects.
@@ -46,7 +43,6 @@ export async function quickSearch(
     isSlow = true
     reportProgress()
   }, SLOW_MS)
-  const number = ticketNumberIn(text)
   const [messageStatus, ...partials] = await Promise.all([
     searchMessages(api, `limit=${RESULTS_MAX}&q=${query}`).then<QuickSearchStatus, QuickSearchStatus>(
       ({ hits, partial }) => {
@@ -61,12 +57,11 @@ export async function quickSearch(
       reportProgress()
       return isPartial
     }),
-    number !== undefined &&
-      api.get<SiteResponse<'Tickets'>>(`tickets?number=${number}`).then(({ tickets: [ticket], partial }) => {
-        if (ticket) results.ticket = ticket
-        reportProgress()
-        return partial
-      }, isTemporary),
+    searchNumber(api, text).then(({ items: [ticket], isPartial }) => {
+      if (ticket) results.ticket = ticket
+      reportProgress()
+      return isPartial
+    }),
   ])
   const isPartial = partials.includes(true)
   clearTimeout(timer)

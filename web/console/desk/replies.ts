@@ -12,16 +12,20 @@ export interface ReplyLibrary {
   macros: readonly MacroView[]
   /** The agent's display name, for `{{agent.name}}`. */
   displayName: string | null
+  /** The name in the widget, for `{{site}}`. */
+  siteName?: string | undefined
 }
 
 export class Replies {
   cached: ReplyLibrary = { canned: [], macros: [], displayName: null }
   #api: SiteApi
+  #site: string
   #loadedAt = 0
   #loading: Promise<ReplyLibrary> | null = null
 
-  constructor(api: SiteApi) {
+  constructor(api: SiteApi, site: string) {
     this.#api = api
+    this.#site = site
   }
 
   load(maxAge_ms = FRESH_MS): Promise<ReplyLibrary> {
@@ -33,16 +37,20 @@ export class Replies {
   }
 
   async #fetch(): Promise<ReplyLibrary> {
-    const [canned, macros, profile] = await Promise.all([
+    const [canned, macros, profile, widget] = await Promise.all([
       this.#api.get<SiteResponse<'CannedReplies'>>('canned').catch(() => null),
       this.#api.get<SiteSchema<'Macros'>>('macros').catch(() => null),
       this.#api.get<ProfileView>('me/profile').catch(() => null),
+      this.#api
+        .get<{ appearance?: { name?: string } }>(`sites/${encodeURIComponent(this.#site)}/widget`)
+        .catch(() => null),
     ])
     if (canned && macros) this.#loadedAt = Date.now()
     this.cached = {
       canned: canned?.canned ?? this.cached.canned,
       macros: macros?.macros ?? this.cached.macros,
       displayName: profile ? profile.name : this.cached.displayName,
+      siteName: widget ? widget.appearance?.name : this.cached.siteName,
     }
     return this.cached
   }

@@ -125,3 +125,12 @@ it("loads a merged ticket's target once", async () => {
   await vi.advanceTimersByTimeAsync(120_000)
   expect(site.requests).toEqual(['merged', 'target'])
 })
+
+it('reloads a queued ticket that waits again without a new message, as after a bounce', async () => {
+  const { site, tickets } = start()
+  for (const waitingSince of [null, 1, 1]) {
+    tickets.setVisible('list', [{ ...row('a'), state: 'waiting', waitingSince }])
+    await vi.advanceTimersByTimeAsync(10_000)
+  }
+  expect(site.requests).toEqual(['a', 'a'])
+})

@@ -11,7 +11,7 @@ import { pollInterval, reloadInterval } from './poll-interval.ts'
 
 export type Ticket = SiteResponse<'TicketView'>
 export type Marks = Pick<Ticket, 'subject' | 'priority' | 'waiting' | 'spam' | 'unread' | 'undelivered'>
-type Row = Pick<InboxRow, 'session' | 'state' | 'at' | 'marks' | 'ticketHead'>
+type Row = Pick<InboxRow, 'session' | 'state' | 'at' | 'marks' | 'ticketHead'> & Partial<Pick<InboxRow, 'waitingSince'>>
 
 /** Rows that appear together share a request. */
 const SETTLE_MS = 300
@@ -115,6 +115,9 @@ export class Tickets extends Observable<object> {
     const hasBegun = ['closed', 'bot'].includes(known.row.state) || row.state === 'closed'
     const isQueueChange = [known.row.state, row.state].every(state => state === 'open' || state === 'waiting')
     if (known.row.state !== row.state && (row.marks ? hasBegun : !isQueueChange)) return NEW_EVERY_MS
+    // A wait that changes without a new message means that a reply has failed, or was resent.
+    if (!row.marks && !known.row.marks && row.at === known.row.at && row.waitingSince !== known.row.waitingSince)
+      return NEW_EVERY_MS
     const isCurrent = row.marks ? row.marks.conversation === known.row.marks?.conversation : row.at === known.row.at
     return isCurrent && known.isComplete ? Number.POSITIVE_INFINITY : CHANGED_EVERY_MS
   }

@@ -161,3 +161,9 @@ it('shows an edit at once, and a refused note with its text', () => {
     ['note', 'mine', 'failed'],
   ])
 })
+
+it('shows only the last rating of each conversation', () => {
+  const rated = (conversation: number, comment: string) => ({ kind: 'rated', conversation, score: 5, comment })
+  const items = read(eventsOf(rated(1, ''), rated(1, 'Thanks'), rated(2, '')))
+  expect(items.map(({ seq }) => seq)).toEqual([2, 3])
+})

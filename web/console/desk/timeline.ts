@@ -51,6 +51,8 @@ export interface MessageItem extends Item {
   isUnread?: true
   /** When it was last queued again after a failure. */
   resentAt?: number
+  /** When its delivery last failed. */
+  failedAt?: number
   /** The detail of a bounce after which the email was resent to only some recipients. */
   resentAfter?: string | undefined
   failure: OutboxEntry['failure'] | null
@@ -182,6 +184,11 @@ export function buildTimeline(input: TimelineInput): TimelineItem[] {
       const isSilentMark = SILENT_MARKS.includes(event.name ?? '') || (event.name === '$undelivered' && !event.value)
       const isHidden = isWait || (activity === 'attribute' && isSilentMark)
       const isRedundant = (activity === 'assigned' && agent === assignee) || isImplied || isHidden
+      // A comment or a new score replaces the conversation's rating.
+      const isSameRating = (item: TimelineItem) =>
+        item.kind === 'activity' && item.activity === 'rated' && item.event.conversation === event.conversation
+      const replaced = activity === 'rated' ? items.findIndex(isSameRating) : -1
+      if (replaced >= 0) items.splice(replaced, 1)
       if (!isRedundant && !isIdentityAttribute(event))
         items.push(toActivityItem(event, activity, agent, activity === 'assigned' ? assignee : null))
       if (activity === 'assigned') assignee = agent
@@ -226,6 +233,7 @@ function applyDelivery(
     return
   }
   if (delivery.state === 'queued') item.resentAt = at
+  if (delivery.state === 'failed') item.failedAt = at
   if (delivery.state === 'queued' && item.outbound?.reason === 'some_recipients')
     item.resentAfter = item.outbound.detail
   const state = of <= input.visitorRead ? 'read' : item.isReceived ? 'delivered' : 'sent'

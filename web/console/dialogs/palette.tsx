@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
+import type { HitView } from '../../api/types.ts'
 import { bubble } from '../../ui/action-icons.ts'
 import { Avatar } from '../../ui/avatar.tsx'
 import { search, users } from '../../ui/console-icons.ts'
@@ -12,12 +13,14 @@ import { useStore } from '../../ui/store.ts'
 import { timeFormats } from '../../ui/times.ts'
 import { AgentAvatar } from '../agent-avatar.tsx'
 import { COMMANDS, type Command } from '../commands.ts'
-import { NO_RESULTS, quickSearch, ticketNumberIn } from '../desk/quick-search.ts'
+import { NO_RESULTS, quickSearch } from '../desk/quick-search.ts'
+import { ticketNumberIn } from '../desk/search-messages.ts'
 import { plainSnippet } from '../desk/snippet.ts'
 import { filterView } from '../desk/views.ts'
 import { SearchNotice } from '../outage/search-notice.tsx'
 import { isSupervisor } from '../permissions.ts'
 import { isPhone, useDesk, useScreen } from '../use-screen.ts'
+import { EmailAuthor } from './hit-author.tsx'
 import { Picker } from './picker.tsx'
 import { useDialogWords } from './words.ts'
 
@@ -85,13 +88,24 @@ export function CommandPalette() {
     ...can('list').filter(({ key }) => !isSelectionCommand(key)),
     ...can('conversation'),
   ].filter(({ text }) => text.toLowerCase().startsWith(searchText.toLowerCase()))
+  const authorOf = (hit: HitView) => {
+    if (hit.author) return personName(people, hit.author)
+    const row = screen.lists.row(hit.session)
+    const customer = visitorName(row, hit.session, t)
+    const isEmail = hit.by === 'visitor' && row?.channel === 'email'
+    return isEmail ? <EmailAuthor api={screen.desk.api} hit={hit} fallback={customer} /> : customer
+  }
   const found: Option[] = hits.map(hit => ({
     key: `hit ${hit.session} ${hit.seq}`,
     text: plainSnippet(hit)
       .map(({ text }) => text)
       .join(''),
     icon: bubble,
-    hint: `${hit.author ? personName(people, hit.author) : visitorName(screen.lists.row(hit.session), hit.session, t)} · ${timeFormats(t.locale).ago(hit.ts, t('now'))}`,
+    hint: (
+      <span>
+        {authorOf(hit)} · {timeFormats(t.locale).ago(hit.ts, t('now'))}
+      </span>
+    ),
     isStale,
     pick: () => screen.select(hit.session, hit.seq),
   }))

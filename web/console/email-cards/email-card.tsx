@@ -11,6 +11,7 @@ import { shortName } from '../../ui/names.ts'
 import { RichText } from '../../ui/rich-text.tsx'
 import { sanitizeName } from '../../ui/text.ts'
 import { AgentAvatar } from '../agent-avatar.tsx'
+import { mergedKey } from '../channel/forwardable.ts'
 import { DeliveryState, Translation } from '../conversation/lazy-parts.ts'
 import { authorName, MessageFooter, type MessageProps } from '../conversation/message.tsx'
 import type { MessageItem, TimelineItem } from '../desk/timeline.ts'
@@ -78,6 +79,8 @@ function Card(props: EmailCardProps) {
   const text = parts.flatMap(part => part.text || []).join('\n')
   const trimmed = parts.flatMap(part => splitTrimmed(part.trimmed).lines || []).join('\n')
   const canAnswerSide = props.isSide && props.isMerged && screen.desk.state.me.role !== 'viewer'
+  const mergedSessions = screen.desk.tickets.get(screen.state.activeSession ?? '')?.merge_sources
+  const canAnswerMerged = mergedSessions?.includes(conversation.session) && screen.can('reply')
   const hasText = props.canWrite && text !== ''
   const isFirst = email?.of === 1
   const canMove = isIncoming && email?.of && !isFirst && !props.isMerged && screen.can('changeCustomer')
@@ -143,6 +146,7 @@ function Card(props: EmailCardProps) {
           <b class="truncate" dir="auto">
             {name}
           </b>{' '}
+          {email?.is_from_teammate && <span class="tag">{t('email_card.teammate')}</span>}
           {email?.is_new_author && <span class="tag warn">{t('email_card.new_author')}</span>}
           {address && address !== thread?.to && !props.isSide && customer.includes(address) && (
             <span class="tag">{t('email_card.customer')}</span>
@@ -194,7 +198,7 @@ function Card(props: EmailCardProps) {
         <div class="email-actions">
           {trimmed && <TrimmedLines text={trimmed} />}
           {email?.html_url && <EmailHtml path={email.html_url} subject={email.subject} />}
-          {(props.canWrite || canAnswerSide) && item.seq !== null && <EmailActions {...props} />}
+          {(props.canWrite || canAnswerSide || canAnswerMerged) && item.seq !== null && <EmailActions {...props} />}
         </div>
       )}
     </li>
@@ -240,7 +244,7 @@ function EmailPart({ item }: { item: MessageItem }) {
   )
 }
 
-function EmailActions({ item, parts, email, thread, conversation, isMerged }: EmailCardProps) {
+function EmailActions({ item, parts, email, thread, conversation, isMerged, isSide }: EmailCardProps) {
   const t = useCardWords()
   const screen = useScreen()
   const hasCc = Boolean(email?.reply?.cc.length)
@@ -252,19 +256,30 @@ function EmailActions({ item, parts, email, thread, conversation, isMerged }: Em
   )
   const answer = (dropsCc: boolean) => {
     if (!isMerged) return screen.composer?.quote(item, dropsCc)
-    const { session } = conversation
+    const { drafts } = screen.desk
     const { to = [], cc = [] } = email?.reply ?? {}
-    screen.desk.drafts.setEnvelope(session, { to, cc: dropsCc ? [] : cc })
-    screen.writeSide({ session, replyTo: item.seq ?? 0 })
+    const recipients = { to, cc: dropsCc ? [] : cc }
+    if (isSide) {
+      drafts.setEnvelope(conversation.session, recipients)
+      return screen.writeSide({ session: conversation.session, replyTo: item.seq ?? 0 })
+    }
+    // A merged ticket's email is answered in the ticket that stays.
+    const session = screen.state.activeSession ?? ''
+    drafts.setEnvelope(session, { ...drafts.get(session).envelope, ...recipients })
+    screen.writeSide(null)
+    screen.write('reply')
   }
   const forward = () =>
-    screen.writeSide({ forwards: parts.map(({ key }) => key), subject: email?.subject ?? thread?.subject ?? '' })
+    screen.writeSide({
+      forwards: parts.map(({ key }) => (isMerged ? mergedKey(conversation.session, key) : key)),
+      subject: email?.subject ?? thread?.subject ?? '',
+    })
   return (
     <div class="email-replies">
       {action(reply, t('composer.reply'), () => answer(hasCc))}
       {hasCc && action(replyAll, t('email_card.reply_all'), () => answer(false))}
       {/* The signature is null if the mailbox was deleted. */}
-      {!isMerged && typeof thread?.signature === 'string' && action(pass, t('email_card.forward'), forward)}
+      {!(isMerged && isSide) && typeof thread?.signature === 'string' && action(pass, t('email_card.forward'), forward)}
     </div>
   )
 }

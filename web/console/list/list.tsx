@@ -11,23 +11,24 @@ import { ConnectionBanner } from '../connection-banner.tsx'
 import type { Lists } from '../desk/lists.ts'
 import { ownLoad } from '../desk/ownership.ts'
 import { filtersOf, hasOrder, isSearch, mailboxOf, type Order, type ViewId } from '../desk/views.ts'
-import { InstallHint } from '../install-hint.tsx'
 import { MailboxNotice } from '../mailbox-notice.tsx'
 import { ListNotice } from '../outage/list-notice.tsx'
-import { PasswordLinkNotice } from '../password-link-notice.tsx'
 import { isPhone, useDesk, useScreen } from '../use-screen.ts'
-import { OutOfOfficeBanner } from './out-of-office-banner.tsx'
 import './list.css'
 import { Offer } from './offer.tsx'
 import { Rows } from './rows.tsx'
-import { SlaWarning } from './sla-warning.tsx'
 
 const DeviceNotice = lazy(() => import('../encryption/device-notice.tsx').then(file => file.DeviceNotice))
 
 const BulkPanel = lazy(() => import('../bulk/panel.tsx').then(file => file.BulkPanel))
 
-const FilterBar = lazy(() => import('./parts.ts').then(file => file.FilterBar))
-const ViewTabs = lazy(() => import('./parts.ts').then(file => file.ViewTabs))
+const parts = () => import('./parts.ts')
+const FilterBar = lazy(() => parts().then(file => file.FilterBar))
+const InstallHint = lazy(() => parts().then(file => file.InstallHint))
+const OutOfOfficeBanner = lazy(() => parts().then(file => file.OutOfOfficeBanner))
+const PasswordLinkNotice = lazy(() => parts().then(file => file.PasswordLinkNotice))
+const SlaWarning = lazy(() => parts().then(file => file.SlaWarning))
+const ViewTabs = lazy(() => parts().then(file => file.ViewTabs))
 
 const ORDERS: Record<Order, ConsoleKey> = {
   due: 'inbox.sort_due',

@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks'
-import { useWords } from '../../ui/console-words.ts'
 import { useScreen } from '../use-screen.ts'
+import { useListWords } from './words.ts'
 
 /** Reminds the agent that they receive nothing, and lets them end that. */
 export function OutOfOfficeBanner() {
-  const t = useWords()
+  const t = useListWords()
   const { desk } = useScreen()
   const [hasFailed, setFailed] = useState(false)
   return (

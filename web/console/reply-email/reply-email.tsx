@@ -4,8 +4,9 @@ import { check, clock, warn } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { useStore } from '../../ui/store.ts'
 import { sanitizeName } from '../../ui/text.ts'
-import { saveSessionAddress } from '../customers/address.ts'
-import { AddressDialog, useAddressWords } from '../customers/address-dialog.tsx'
+import { serverResponseOf } from '../channel/bounce.ts'
+import { findOwnerForSession, saveSessionAddress } from '../customers/address.ts'
+import { AddressDialog, LinkDialog, type TakenAddress, useAddressWords } from '../customers/address-dialog.tsx'
 import type { Conversation, ConversationState } from '../desk/conversation.ts'
 import type { MessageItem } from '../desk/timeline.ts'
 import { formatFutureTime } from '../format-time.ts'
@@ -77,7 +78,7 @@ function NotEmailed({ reason, detail }: { reason: string; detail?: string | unde
     <p class="meta reply-email is-missing">
       <Icon path={warn} size={14} />
       <span>
-        <b>{t('emailed.not')}</b> {reason} {detail && <span lang="en">({detail})</span>}
+        <b>{t('emailed.not')}</b> {reason} {detail && <span lang="en">({serverResponseOf(detail)})</span>}
       </span>
     </p>
   )
@@ -95,9 +96,16 @@ function Waiting({ conversation, name, address, sentAt }: WaitingProps) {
   const { api } = useScreen().desk
   const { role } = useDesk().me
   const [isEntering, setEntering] = useState(false)
+  const [taken, setTaken] = useState<TakenAddress | null>(null)
   const save = async (text: string) => {
     await saveSessionAddress(api, conversation.session, 'email', text)
     await conversation.refresh()
+  }
+  const enter = async (text: string) => {
+    const owner = await findOwnerForSession(api, conversation.session, text)
+    // Waits until the first dialog has closed.
+    if (owner) setTimeout(() => setTaken({ address: text, owner }))
+    else await save(text)
   }
   return (
     <div class="confirmation-card">
@@ -114,8 +122,9 @@ function Waiting({ conversation, name, address, sentAt }: WaitingProps) {
         </p>
       )}
       {isEntering && (
-        <AddressDialog title={t('address.enter')} address={address} onSave={save} onClose={() => setEntering(false)} />
+        <AddressDialog title={t('address.enter')} address={address} onSave={enter} onClose={() => setEntering(false)} />
       )}
+      {taken && <LinkDialog {...taken} onSave={save} onClose={() => setTaken(null)} />}
     </div>
   )
 }

@@ -107,6 +107,20 @@ it('a draft note stays a note when its author is assigned', async () => {
   expect(await messageTexts(page)).toEqual(['Is anybody there?'])
 })
 
+it('an untouched note field becomes the reply when the chat is assigned', async () => {
+  const page = await show('queued')
+  await page.getByRole('button', { name: 'Note', exact: true, pressed: true }).waitFor()
+  await page.evaluate(() => {
+    const { site } = window as unknown as { site: import('../testing/fake-site.ts').FakeSite }
+    ;(document.activeElement as HTMLElement).blur()
+    site.assign('wait0')
+  })
+  await page.getByRole('button', { name: 'Reply', exact: true, pressed: true }).waitFor()
+  await field(page).fill('Yes, I am here')
+  await page.keyboard.press('Enter')
+  await expect.poll(() => messageTexts(page)).toEqual(['Is anybody there?', 'Yes, I am here'])
+})
+
 it('Enter does not send while an input method is composing', async () => {
   const page = await show('attributes')
   const keys = await page.context().newCDPSession(page)

@@ -6,6 +6,7 @@ import { Icon } from '../../ui/icon.tsx'
 import { memo } from '../../ui/memo.ts'
 import { type Agent, STATUSES, type Status } from './agents.ts'
 import { ConversationRows } from './conversation-rows.tsx'
+import { OutOfOfficeButton } from './out-of-office.tsx'
 import { useLiveList } from './use-live-list.ts'
 import { useTeamWords } from './words.ts'
 
@@ -80,13 +81,14 @@ const AgentRow = memo((props: Agent & { isExpanded: boolean; onToggle: (agent: s
   )
 })
 
-function AgentConversations({ agent, status, revision }: Agent & { revision: number }) {
+function AgentConversations({ agent, name, status, isOutOfOffice, revision }: Agent & { revision: number }) {
   const t = useTeamWords()
   const list = useLiveList({ state: 'open', agent }, revision)
   return (
     <div class="overview-nested">
       {status === 'unreachable' && <p class="banner warn">{t('team_overview.unreachable_hint')}</p>}
       <ConversationRows list={list} empty={t('team_overview.no_open')} />
+      <OutOfOfficeButton agent={agent} name={name} isOutOfOffice={isOutOfOffice} />
     </div>
   )
 }

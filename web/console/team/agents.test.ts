@@ -28,3 +28,8 @@ it('counts owned tickets apart from chats', () => {
   const seats = [{ ...seat, agent: 'a1', open: 9, tickets: 8 }]
   expect(listAgents(seats, [], '', 'en')).toMatchObject([{ open: 1, tickets: 8 }])
 })
+
+it('knows that an offline agent is out of office', () => {
+  const seats = [SEATS[1], { ...SEATS[0], out_of_office: true }]
+  expect(listAgents(seats, [], '', 'en')).toMatchObject([{ isOutOfOffice: false }, { isOutOfOffice: true }])
+})

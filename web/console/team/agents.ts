@@ -14,6 +14,7 @@ export interface Agent {
   name: string
   picture: string | null
   status: Status
+  isOutOfOffice: boolean
   open: number
   /** The tickets that they own, which use no capacity. */
   tickets: number
@@ -47,6 +48,7 @@ export function listAgents(
         name: sanitizeName(name),
         picture,
         status: statusOf(seat),
+        isOutOfOffice: seat.out_of_office === true,
         open: seatLoad(seat),
         tickets,
         capacity,

@@ -14,7 +14,15 @@ import { InputError } from '../visitor/use-action.ts'
 import { useVisitorWords } from '../visitor/words.ts'
 import { Choices } from './choices.tsx'
 import { directionOf, effectOf, haveSameCustomer, numberIn, onlyLinks, targetProblem } from './merge-targets.ts'
-import { fetchSummaries, numberOf, type Summary, titleOf, useSummaries } from './summaries.ts'
+import {
+  fetchSummaries,
+  hasInTitle,
+  numberOf,
+  type Summary,
+  searchSummaries,
+  titleOf,
+  useSummaries,
+} from './summaries.ts'
 
 const TYPING_PAUSE_MS = 200
 
@@ -38,9 +46,11 @@ export function MergeConversations() {
   ]
   const known = useSummaries([...new Set([session, ...related])])
   const numbered = useLoaded(number ?? null, () => fetchSummaries(desk.api, `number=${number}`), TYPING_PAUSE_MS)
+  const words = query.trim()
+  const searched = useLoaded(words && !number ? words : null, () => searchSummaries(desk.api, words), TYPING_PAUSE_MS)
   const current = known?.find(({ ticket }) => ticket.session === session)
-  const matching = known?.filter(each => titleOf(each).toLowerCase().includes(query.trim().toLowerCase()))
-  const others = [...(numbered ?? []), ...(matching ?? [])].filter(
+  const matching = known?.filter(each => hasInTitle(each, words))
+  const others = [...(numbered ?? []), ...(matching ?? []), ...(searched ?? [])].filter(
     (each, at, all) =>
       !targetProblem(each, session) && all.findIndex(({ line }) => line.session === each.line.session) === at,
   )
@@ -76,9 +86,9 @@ export function MergeConversations() {
     else if (!isLink) throw new InputError('merge_tickets.only_linked')
   }
   const status = () => {
-    const results = number ? numbered : known
+    const results = number ? numbered : words ? searched : known
     const problem = numbered?.[0] && targetProblem(numbered[0], session)
-    if (results === null || known === null) return t('empty.load_failed')
+    if ((results === null && others.length === 0) || known === null) return t('empty.load_failed')
     if (problem) return t(`merge_tickets.${problem}`)
     return results !== undefined && others.length === 0 && t(number ? 'merge_tickets.not_found' : 'merge_tickets.none')
   }

@@ -23,9 +23,11 @@ export function moveField(drafts: Drafts, source: Conversation, target: string, 
   const existing = drafts.get(target)
   const names = FILE_NAMES[mode]
   drafts.setText(target, mode, [existing[mode], moved[mode]].filter(Boolean).join('\n\n'))
-  // An upload belongs to its session, so the composer asks for these files again.
   drafts.setFileNames(target, mode, [...existing[names], ...moved[names]])
-  for (const { key } of source.state.uploads[mode]) source.cancelUpload(key)
+  for (const { id, file } of drafts.files.list(source.session, mode)) {
+    drafts.files.add(target, mode, file)
+    drafts.files.remove(id)
+  }
   drafts.setText(source.session, mode, '')
   drafts.setFileNames(source.session, mode, [])
 }

@@ -4,6 +4,7 @@ import type { SiteApi } from '../../api/site-api.ts'
 import type { LineView } from '../../protocol/agent-frames.ts'
 import { ApiError } from '../../protocol/api.ts'
 import { sanitizeName } from '../../ui/text.ts'
+import { searchMessages } from '../desk/search-messages.ts'
 import type { Ticket } from '../desk/tickets.ts'
 import { useLoaded } from '../use-loaded.ts'
 import { useScreen } from '../use-screen.ts'
@@ -15,6 +16,7 @@ export interface Summary {
 }
 
 const SESSIONS_MAX = 100
+const HITS_MAX = 50
 const TITLE_CHARS_MAX = 200
 
 /** `query` is that of `GET /v1/tickets`. An incomplete result is a temporary error. */
@@ -30,6 +32,17 @@ export async function fetchSummaries(api: Pick<SiteApi, 'get'>, query: string): 
     return line ? [{ ticket, line }] : []
   })
 }
+
+/** Finds the conversations of any customer by words of their subject or messages. Matching titles come first. */
+export async function searchSummaries(api: SiteApi, text: string): Promise<Summary[]> {
+  const { hits } = await searchMessages(api, `limit=${HITS_MAX}&q=${encodeURIComponent(text)}`)
+  const sessions = [...new Set(hits.map(({ session }) => session))]
+  const found = sessions.length > 0 ? await fetchSummaries(api, `sessions=${sessions.join()}`) : []
+  return found.sort((a, b) => Number(hasInTitle(b, text)) - Number(hasInTitle(a, text)))
+}
+
+export const hasInTitle = (summary: Summary, text: string) =>
+  titleOf(summary).toLowerCase().includes(text.toLowerCase())
 
 /** Undefined while they load, and null while they cannot be loaded. */
 export function useSummaries(sessions: readonly string[]) {

@@ -3,6 +3,8 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { pen } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { isComposing, isSendKey } from '../../ui/keys.ts'
+import { findOwnerForSession } from '../customers/address.ts'
+import { LinkDialog, type TakenAddress } from '../customers/address-dialog.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { type ContactName, INPUT_MODES, normalizeContact, VALUE_BYTES_MAX } from './contact.ts'
 import { useAction } from './use-action.ts'
@@ -25,6 +27,7 @@ export function ContactField({ session, field, value, onSaved, isReadOnly, child
   const { desk } = useScreen()
   const canEdit = useDesk().me.role !== 'viewer' && !isReadOnly
   const [isEditing, setEditing] = useState(false)
+  const [taken, setTaken] = useState<TakenAddress | null>(null)
   const { run, problem, setProblem } = useAction()
   const control = useRef<HTMLElement | null>(null)
   const isClosing = useRef(false)
@@ -46,14 +49,20 @@ export function ContactField({ session, field, value, onSaved, isReadOnly, child
     setProblem(null)
     setEditing(false)
   }
+  const write = async (text: string) => {
+    onSaved(await desk.api.write('PUT', `customers/${session}`, { [field]: text }))
+    await desk.conversation(session).refresh()
+  }
   const save = async (input: HTMLInputElement) => {
     if (isClosing.current) return
     const text = normalizeContact(field, input.value)
-    const write = async () => {
-      onSaved(await desk.api.write('PUT', `customers/${session}`, { [field]: text }))
-      await desk.conversation(session).refresh()
+    const writeOrAsk = async () => {
+      const owner = field === 'email' && text && (await findOwnerForSession(desk.api, session, text))
+      // Waits until the field has closed.
+      if (owner) setTimeout(() => setTaken({ address: text, owner }))
+      else await write(text)
     }
-    if (text === (value ?? '') || (await run(write))) close()
+    if (text === (value ?? '') || (await run(writeOrAsk))) close()
   }
 
   if (isEditing) {
@@ -88,11 +97,15 @@ export function ContactField({ session, field, value, onSaved, isReadOnly, child
     )
   }
   const edit = { type: 'button', ref: setControl, onClick: () => setEditing(true) } as const
+  const dialog = taken && <LinkDialog {...taken} onSave={write} onClose={() => setTaken(null)} />
   if (!value && field !== 'name') {
     return canEdit ? (
-      <button {...edit} class="contact-add muted">
-        {t(`contact.add_${field}`)}
-      </button>
+      <>
+        <button {...edit} class="contact-add muted">
+          {t(`contact.add_${field}`)}
+        </button>
+        {dialog}
+      </>
     ) : null
   }
   return (
@@ -103,6 +116,7 @@ export function ContactField({ session, field, value, onSaved, isReadOnly, child
           <Icon path={pen} size={14} />
         </button>
       )}
+      {dialog}
     </div>
   )
 }

@@ -238,6 +238,7 @@ test('teammate: Cleo resets her password by email', async () => {
   await page.context().close()
   const email = await world.notice(at('cleo'), 'a request to reset your password', /^Reset your password for /)
   await choosePassword(email, 'purple tent pegs')
+  world.expect({ to: [at('cleo')], subject: 'Your password was changed', texts: [] })
 })
 
 test("teammate: Cleo's reply-all ends the wait, and a stranger's answer joins the ticket", async () => {
@@ -370,7 +371,7 @@ test('third party: the fitter and Ben talk without the customer', async () => {
   await ben.card('My trade price is 250.').getByText('the customer, was not on this email').waitFor()
   await expect.poll(() => ben.recipients()).toEqual([at('fitter')])
   await ben.reply('Agreed, and we charge 380.')
-  const texts = ['Agreed, and we charge 380.', 'My trade price is 250.']
+  const texts = ['Agreed, and we charge 380.', 'My trade price is 250.', 'Our fitter will suggest a date.']
   world.expect({ to: [at('fitter')], subject: 'Re: Awning for a van', texts })
 })
 

@@ -10,6 +10,7 @@ import { userOf } from '../online.ts'
 import { deferredStore, openStore, type Store } from '../store.ts'
 import { type AppCommand, emit, hasBridge, receiveCommands } from './bridge.ts'
 import { type AppIdentity, IdentityRequests } from './identity-requests.ts'
+import { relayLink } from './links.ts'
 import { AppLogins } from './logins.ts'
 
 /** The commands that the panel runs in the same way as for a host page. */
@@ -48,6 +49,7 @@ class AppPage {
     this.#toPanel('visit', page)
     if (text) this.#toPanel('prefill', text)
     receiveCommands(command => this.#run(command))
+    addEventListener('click', event => relayLink(event, emit), { capture: true })
     // The app may have another user by the time that a browser reuses this page.
     addEventListener('hashchange', () => this.#reload())
     addEventListener('pagehide', () => this.#leave())

@@ -4,6 +4,7 @@ import type { Events } from '../../npm/index.d.ts'
 
 export interface AppEvents extends Events {
   'identity:requested': undefined
+  link: { url: string }
 }
 
 export type Emit = <E extends keyof AppEvents>(event: E, detail?: AppEvents[E]) => void

@@ -100,7 +100,7 @@ export class FakeCluster {
   #merge(token: string | undefined, into: FakeSession): boolean {
     const earlier = [...this.sessions.values()].find(each => each.token === token)
     if (!earlier || [...this.users.values()].includes(earlier)) return false
-    if (earlier.isOpen) this.append(earlier, { kind: 'closed', by: { kind: 'system' } })
+    if (earlier.isOpen) this.append(earlier, { kind: 'closed', by: { kind: 'system' }, reason: 'merged' })
     this.append(into, { kind: 'merged', earlier: earlier.id, upto: earlier.events.length })
     earlier.token = 'revoked'
     earlier.mergedInto = into

@@ -3,6 +3,7 @@ import type { useSharedWords } from '../shared-words.ts'
 import { sharedEn } from '../words/shared-en.ts'
 import { sharedZhCN } from '../words/shared-zh-CN.ts'
 import { createTranslator } from '../words.ts'
+import { describeChanges } from './changes.ts'
 import { matchesFilter, NO_FILTER } from './filters.tsx'
 import { type AuditPage, readBefore, seqAt } from './read.ts'
 import { type Entry, sentenceOf } from './sentence.ts'
@@ -40,6 +41,12 @@ it.each([
     sharedEn['audit.review_incomplete'],
     sharedZhCN['audit.review_incomplete'],
   ],
+  [
+    '',
+    { method: 'PUT', target: '/v1/knowledge-sources/a?dry_run=true {"url":[]}' },
+    'Fern previewed the knowledge source “a”',
+    'Fern 预览了知识来源“a”',
+  ],
   ['POST /v1/filtered-emails/1f/release', {}, 'Fern released a filtered email', 'Fern 放行了一封已过滤的邮件'],
   ['PUT /v1/new/%', {}, 'Fern sent the request PUT /v1/new/%', 'Fern 发送了请求 PUT /v1/new/%'],
 ])('describes %s in both languages', (request, more, ...expected) => {
@@ -47,6 +54,22 @@ it.each([
   const entry = { who: 'agent:a1', phase: 'done', status: 200, method, target, ...more } as Entry
   const sentence = (t: unknown) => sentenceOf(entry, (_, id) => NAMES[id], t as ReturnType<typeof useSharedWords>)
   expect(languages.map(sentence)).toEqual(expected)
+})
+
+it.each([
+  ['{"retention_days":[0,90]}', 'Retention (days): 0 → 90', '保留天数：0 → 90'],
+  ['{"agent":[null,"a2"],"role":[null,"admin"]}', 'Teammate: Moss; Role: admin', '成员：Moss; 角色：管理员'],
+  [
+    '{"teams":[[],["t2"]],"on":[true,false]}',
+    'Teams: none → Sales; Enabled: yes → no',
+    '团队：无 → Sales; 启用：是 → 否',
+  ],
+  ['{"url":[],"helps":[null,false]}', 'url: changed', 'url：已修改'],
+  ['to m***@home.example', '', ''],
+])('describes the changes %s', (changes, ...expected) => {
+  const entry = { target: `/v1/settings ${changes}` } as Entry
+  const describe = (language: string) => describeChanges(entry, (_, id) => NAMES[id], language).join('; ')
+  expect(['en', 'zh-CN'].map(describe)).toEqual(expected)
 })
 
 it('lists a customer to review under the topic of customers', () => {

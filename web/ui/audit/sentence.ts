@@ -2,13 +2,12 @@
 import type { Override, SiteResponse } from '../../api/schemas.ts'
 import type { useSharedWords } from '../shared-words.ts'
 import { sanitizeName } from '../text.ts'
+import { type NameOf, splitTarget } from './changes.ts'
 import { SUBJECTS, type Subject, type Topic, VERBS, type Verb } from './subjects.ts'
 
 /** Both APIs return the same entries. This type narrows `phase`, which is a plain string in the schema. */
 export type Entry = Override<SiteResponse<'EntryView'>, { phase: 'begun' | 'done' | 'refused' | 'told' }>
 export type Outcome = 'done' | 'denied' | 'failed' | 'unknown'
-/** Returns the name of an `agent`, `team` or `session`, if it is known. */
-export type NameOf = (kind: string, id: string) => string | undefined
 type Words = ReturnType<typeof useSharedWords>
 
 const DEFAULT_VERBS: Readonly<Record<string, Verb>> = { GET: 'view', PUT: 'save', DELETE: 'delete' }
@@ -68,7 +67,7 @@ export function actorName(who: string, nameOf: NameOf, t: Words): string {
 
 /** Only these routes have a dry run. On any other, the parameter must not make a change look like a preview. */
 function isPreview({ method, target }: Entry): boolean {
-  const query = /^\/v1\/knowledge(?:-sources\/[^/?]+)?\?([^# ]*)$/.exec(target)?.[1]
+  const query = /^\/v1\/knowledge(?:-sources\/[^/?]+)?\?([^# ]*)$/.exec(splitTarget(target).request)?.[1]
   return method === 'PUT' && query?.split('&').includes('dry_run=true') === true
 }
 
@@ -81,7 +80,11 @@ export function sentenceOf(entry: Entry, nameOf: NameOf, t: Words): string {
   if (entry.target.startsWith('review list ')) return t('audit.review_incomplete')
   const who = actorName(entry.who, nameOf, t)
   const route = parseTarget(entry.target)
-  if (!route) return t('audit.other', { who, request: `${entry.method} ${sanitizeName(decode(entry.target))}`.trim() })
+  if (!route)
+    return t('audit.other', {
+      who,
+      request: `${entry.method} ${sanitizeName(decode(splitTarget(entry.target).request))}`.trim(),
+    })
   const [en, zhCN, verbs] = route.subject
   // An unknown route below a known one does not delete or save the whole subject.
   const fallback = entry.method === 'GET' ? 'view' : 'change'

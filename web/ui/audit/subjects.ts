@@ -86,6 +86,11 @@ export const SUBJECTS = {
     'me/profile': ['their display name', '自己的显示名称', { PUT: 'change' }],
     'me/picture': ['their picture', '自己的头像', { PUT: 'change' }],
     'seats/{agent}': ['the teams, skills or capacity of {name}', '{name}的团队、技能或接待上限', { PUT: 'change' }],
+    'seats/{agent}/out-of-office': [
+      'the out-of-office status of {name}',
+      '{name}的休假状态',
+      { PUT: 'start', DELETE: 'end' },
+    ],
     'teams/{team}': ['the team {name}', '团队{name}'],
   },
   customers: {

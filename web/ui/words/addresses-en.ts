@@ -13,7 +13,11 @@ export const addressesEn = {
   'address.save': 'Save',
   'address.hint': "An address that you enter gets replies without a confirmation. Make sure that it is the customer's.",
   'address.taken':
-    "{address} belongs to another customer, {name}, so it wasn't saved. If they are the same person, merge them. Their main address may change.",
+    "{address} belongs to another customer, {name}, so it wasn't saved. If they are the same person, merge them.",
+  'address.link': 'Save and link',
+  'address.link_title': 'Link to {name}?',
+  'address.link_warning':
+    "{address} belongs to {name}. Saving it makes the two one customer, with one history, and your replies can be emailed to them. To undo the link, select Unlink on the customer's page.",
   'address.remove_warning': 'Remove {address} from this customer? Their existing tickets keep their recipients.',
   'address.gets_email': 'It gets email.',
   'address.unsubscribed': 'Unsubscribed from missed replies.',

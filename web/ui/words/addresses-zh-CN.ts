@@ -12,8 +12,11 @@ export const addressesZhCN: Record<keyof typeof addressesEn, Word> = {
   'address.label': '邮箱地址',
   'address.save': '保存',
   'address.hint': '你填写的邮箱无需确认即可收到回复，请确保它属于该客户。',
-  'address.taken':
-    '{address} 属于另一位客户（{name}），因此未保存。如果是同一个人，请合并这两位客户。合并后主邮箱可能会改变。',
+  'address.taken': '{address} 属于另一位客户（{name}），因此未保存。如果是同一个人，请合并这两位客户。',
+  'address.link': '保存并关联',
+  'address.link_title': '要关联到 {name} 吗？',
+  'address.link_warning':
+    '{address} 属于 {name}。保存后，两者会成为同一位客户并共用历史记录，你的回复也可能通过邮件发给对方。如需撤销关联，请在客户页面选择“取消关联”。',
   'address.remove_warning': '要从该客户移除 {address} 吗？已有工单的收件人不变。',
   'address.gets_email': '可以接收邮件。',
   'address.unsubscribed': '已退订未读回复。',

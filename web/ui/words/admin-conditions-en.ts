@@ -28,6 +28,7 @@ export const adminConditionsEn = {
   'condition.language_region': '“{value}” does not match its regional variants. To include them, choose “starts with”.',
   'condition.language_region_not': '“{value}” does not exclude its regional variants. Add each one as another value.',
   'condition.has_warnings': 'Has warnings',
+  'hours.clear_warning': 'The weekly hours and all holidays will be deleted, and your team will count as always open.',
   'step.removed_team': 'Removed team',
   'step.removed_agent': 'Unavailable teammate',
   'step.team_is_gone': 'This team was removed. Choose another one.',

@@ -29,6 +29,7 @@ export const adminConditionsZhCN: Record<keyof typeof adminConditionsEn, Word> =
   'condition.language_region': '“{value}”不会匹配带地区的语言代码。如需一并匹配，请选择“开头是”。',
   'condition.language_region_not': '“{value}”不会排除带地区的语言代码，请将它们逐一添加为其他值。',
   'condition.has_warnings': '有警告',
+  'hours.clear_warning': '每周的工作时间和所有节假日都将被删除，团队将视为全天接待。',
   'step.removed_team': '已删除的团队',
   'step.removed_agent': '无法接待的成员',
   'step.team_is_gone': '该团队已删除，请重新选择。',

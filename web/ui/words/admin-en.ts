@@ -8,6 +8,8 @@ export const adminEn = {
   'admin.search': 'Search settings',
   'admin.sections': 'Pages',
   'admin.settings': 'Settings',
+  'admin.import_customers': 'Import customers',
+  'admin.in_console': 'In the console',
   'admin.access_denied': "You don't have access to admin settings",
   'admin.access_denied_description':
     "You're signed in as {name} with the {role} role. Ask an admin of {site} to change your role, or sign in with a different account.",
@@ -74,6 +76,7 @@ export const adminEn = {
   'error.forbidden': "You don't have permission to do this. Contact a site owner.",
   'error.not_found': 'This item no longer exists. Someone may have removed it.',
   'error.conflict': 'This conflicts with an existing item.',
+  'error.partly_saved': 'Only some of your changes were saved. Check the form and save again.',
   'error.edit_conflict':
     "Your changes weren't saved because someone else edited this. Load the latest version and try again.",
   'error.too_large': 'This exceeds the size limit. Make it smaller and try again.',
@@ -291,7 +294,7 @@ export const adminEn = {
   'team.empty': 'No teams yet',
   'team.empty_description':
     'Without teams, any agent can be assigned any conversation. Create a team to group agents who handle the same topics.',
-  'team.no_members': 'The team “{name}” has no members, so its conversations wait in the queue.',
+  'team.no_members': 'The team “{name}” has no active members, so its conversations wait in the queue.',
   'team.assignment': 'Assignment',
   'team.accept_within': 'Accept within {n} s',
   'team.automatic': 'Automatic',

@@ -27,9 +27,9 @@ export const adminMailboxEn = {
   'mailbox.oauth_help.google':
     'In Google Cloud, create an OAuth client for a web application with this redirect URI. Make the app internal or publish it, or the sign-in expires after 7 days.',
   'mailbox.oauth_help.microsoft':
-    'In Microsoft Entra, register a web app with this redirect URI, and create a client secret. Turn on IMAP and authenticated SMTP for the mailbox.',
+    'In Microsoft Entra, register a web app with this redirect URI, and create a client secret. Turn on IMAP and authenticated SMTP for the mailbox. For a shared mailbox, prefer the app without a user, and turn on MessageCopyForSentAsEnabled and MessageCopyForSendOnBehalfEnabled in Exchange.',
   'mailbox.oauth_help.microsoft_app':
-    'In Microsoft Entra, register an app with the permissions IMAP.AccessAsApp and SMTP.SendAsApp, and grant admin consent. In Exchange, give its service principal access to the mailbox.',
+    'In Microsoft Entra, register an app with the permissions IMAP.AccessAsApp and SMTP.SendAsApp, and grant admin consent. In Exchange, give its service principal access to the mailbox. For a shared mailbox, also turn on MessageCopyForSentAsEnabled and MessageCopyForSendOnBehalfEnabled.',
   'mailbox.redirect_uri': 'Redirect URI',
   'mailbox.trusted_server_hint':
     'The trusted mail server detects forged senders. After saving, use Verify senders below to find its name.',

@@ -24,9 +24,9 @@ export const adminMailboxZhCN: Record<keyof typeof adminMailboxEn, Word> = {
   'mailbox.oauth_help.google':
     '在 Google Cloud 中创建 Web 应用类型的 OAuth 客户端，并填写此重定向 URI。请将应用设为内部应用或正式发布，否则授权会在 7 天后过期。',
   'mailbox.oauth_help.microsoft':
-    '在 Microsoft Entra 中注册 Web 应用，填写此重定向 URI 并创建客户端密码。为邮箱开启 IMAP 和经过身份验证的 SMTP。',
+    '在 Microsoft Entra 中注册 Web 应用，填写此重定向 URI 并创建客户端密码。为邮箱开启 IMAP 和经过身份验证的 SMTP。共享邮箱建议使用无需用户登录的应用，并在 Exchange 中开启 MessageCopyForSentAsEnabled 和 MessageCopyForSendOnBehalfEnabled。',
   'mailbox.oauth_help.microsoft_app':
-    '在 Microsoft Entra 中注册应用，添加 IMAP.AccessAsApp 和 SMTP.SendAsApp 权限并授予管理员同意。在 Exchange 中授权其服务主体访问该邮箱。',
+    '在 Microsoft Entra 中注册应用，添加 IMAP.AccessAsApp 和 SMTP.SendAsApp 权限并授予管理员同意。在 Exchange 中授权其服务主体访问该邮箱。共享邮箱还需开启 MessageCopyForSentAsEnabled 和 MessageCopyForSendOnBehalfEnabled。',
   'mailbox.redirect_uri': '重定向 URI',
   'mailbox.trusted_server_hint': '可信邮件服务器用于识别伪造的发件人。保存后，可通过下方的“验证发件人”找到它的名称。',
   'mailbox.optional.password': '仅当填写的服务器需要密码时才需填写。',

@@ -2,7 +2,6 @@ export const adminPluginsEn = {
   'plugin.choose_file': 'Drop a .wasm file here, or choose one',
   'plugin.replace': 'To replace the module, drop a .wasm file here or choose one',
   'plugin.no_file': 'Choose a .wasm file.',
-  'plugin.uploaded': 'The module is uploaded and in use, but the settings are not saved yet.',
   'plugin.errors_hint':
     'Three failures in a row pause only the hook that failed, and never the filter. Failed events are retried within 10 minutes. A throw or a panic loses its message, so return an error instead.',
   'plugin.module': '{size} KiB · SHA-256 {hash} · uploaded {time}',

@@ -5,7 +5,6 @@ export const adminPluginsZhCN: Record<keyof typeof adminPluginsEn, Word> = {
   'plugin.choose_file': '将 .wasm 文件拖到此处，或选择文件',
   'plugin.replace': '如需替换模块，请将 .wasm 文件拖到此处，或选择文件',
   'plugin.no_file': '请选择 .wasm 文件',
-  'plugin.uploaded': '模块已上传并生效，但设置尚未保存',
   'plugin.errors_hint':
     '连续失败三次只会暂停出错的钩子，过滤器不会暂停；失败的事件会在 10 分钟内重试；throw 或 panic 会丢失错误信息，请改为返回错误',
   'plugin.module': '{size} KiB · SHA-256 {hash} · 上传于 {time}',

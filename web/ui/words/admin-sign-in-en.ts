@@ -2,12 +2,13 @@
 import type { Word } from '../words.ts'
 
 export const adminSignInEn = {
+  'teammate.remove_keys': '{warning} The API keys that they created will stop working: {keys}.',
   'teammate.has_factor': '2FA',
   'teammate.has_sso': 'SSO',
   'teammate.reset_factors': 'Reset second factors',
   'teammate.reset_factors_confirm': 'Reset the second factors of {name}?',
   'teammate.reset_factors_warning':
-    "Their authenticator app, passkeys, and recovery codes will be removed, and they'll be signed out on all devices.",
+    "Their authenticator app, passkeys, and recovery codes will be removed, and they'll be signed out on all devices. A password link that they haven't used stops working.",
   'teammate.self_saved': 'Self-saved email',
   'teammate.reset_sign_in': 'Reset sign-in',
   'teammate.reset_sign_in_confirm': 'Reset the sign-in of {name}?',

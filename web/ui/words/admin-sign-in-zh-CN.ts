@@ -2,11 +2,13 @@ import type { Word } from '../words.ts'
 import type { adminSignInEn } from './admin-sign-in-en.ts'
 
 export const adminSignInZhCN: Readonly<Record<keyof typeof adminSignInEn, Word>> = {
+  'teammate.remove_keys': '{warning}。其创建的 API 密钥将失效：{keys}',
   'teammate.has_factor': '两步验证',
   'teammate.has_sso': '单点登录',
   'teammate.reset_factors': '重置两步验证',
   'teammate.reset_factors_confirm': '确定重置{name}的两步验证吗？',
-  'teammate.reset_factors_warning': '该成员的身份验证器、通行密钥和恢复码将被移除，其所有设备都会退出登录',
+  'teammate.reset_factors_warning':
+    '该成员的身份验证器、通行密钥和恢复码将被移除，其所有设备都会退出登录，尚未使用的密码链接也会失效',
   'teammate.self_saved': '自填邮箱',
   'teammate.reset_sign_in': '重置登录方式',
   'teammate.reset_sign_in_confirm': '确定重置{name}的登录方式吗？',

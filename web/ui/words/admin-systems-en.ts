@@ -70,6 +70,7 @@ export const adminSystemsEn = {
   'api_key.broad_hint':
     'The webhooks permissions of this key also cover channels and LLMs. Switch to a new key with only the permissions it needs, then revoke this one.',
   'api_key.expires_on': 'expires {day}',
+  'api_key.created_by': 'Created by {name}',
   'api_key.created_on': 'created {day}',
   'api_key.revoke': 'Revoke',
   'api_key.revoke_named': 'Revoke {name}',

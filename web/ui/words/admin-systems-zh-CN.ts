@@ -68,6 +68,7 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'api_key.broad': '权限过宽',
   'api_key.broad_hint': '此密钥的 webhooks 权限还涵盖渠道和大模型。请换用仅含必要权限的新密钥，再撤销此密钥',
   'api_key.expires_on': '有效期至 {day}',
+  'api_key.created_by': '创建人：{name}',
   'api_key.created_on': '创建于 {day}',
   'api_key.revoke': '撤销',
   'api_key.revoke_named': '撤销 {name}',

@@ -34,6 +34,7 @@ export const clusterEn = {
   'health.restart_soon': 'Restart {nodes} before another node goes down.',
   'health.backups_failing': 'The scheduled backup has failed or is overdue. See Backups',
   'health.upgrade_unfinished': 'The upgrade is unfinished, so some of its fixes are off. See Upgrade',
+  'health.also': '{problem}.',
   'health.needs_attention': 'The cluster needs attention. Conversations are still available',
   'warning.clock_ahead':
     'The clock on {node} is {time} ahead of the other nodes, which affects message timestamps. Sync it with NTP.',
@@ -157,9 +158,9 @@ export const clusterEn = {
   'shard.took_over_after': '{node} took over after {time}',
   'shard.more_unchanged': { one: '1 more shard with no changes', other: '{n} more shards with no changes' },
 
-  'failover.title': 'Failovers',
+  'failover.title': 'Leader changes',
   'failover.empty': 'No leader changes since the nodes started.',
-  'failover.moved': '{shards} failed over from {from} to {to}',
+  'failover.moved': '{shards} moved from {from} to {to}',
   'failover.reelected': '{shards} had no leader until {to} was re-elected',
   'failover.gap': 'no leader for {time}',
   'failover.show_all': 'Show all',
@@ -176,10 +177,12 @@ export const clusterEn = {
     other: 'First, leadership of {n} shards moves to other nodes.',
   },
   'drain.moves_connection_count': {
-    one: 'Then its 1 connection moves to another node.',
-    other: 'Then its {pages} connections move to other nodes within seconds.',
+    one: 'Then its 1 connection closes. The page reconnects if it can reach another node, such as through a load balancer.',
+    other:
+      'Then its {pages} connections close. Pages reconnect if they can reach another node, such as through a load balancer.',
   },
-  'drain.moves_connections': 'Then its connections move to other nodes within seconds.',
+  'drain.moves_connections':
+    'Then its connections close. Pages reconnect if they can reach another node, such as through a load balancer.',
   'drain.keeps_replicas': 'The node keeps its replicas and continues to vote until you stop it.',
   'drain.submit': 'Drain {node}',
   'undrain.confirm': 'Return {node} to service?',

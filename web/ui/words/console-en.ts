@@ -16,12 +16,6 @@ export const consoleEn = {
 
   'set_password.description': 'Use at least 8 characters, and avoid common passwords.',
   'password.invalid_length': 'Your password must be at least 8 characters and no more than 1,024 bytes.',
-  'password.link_notice':
-    'A password reset link was created for your account. Anyone who has it can set your password until {time}.',
-  'password.link_hint':
-    "If you didn't request it, change your password or revoke the link. Revoking it signs you out on all devices.",
-  'password.link_revoke': 'Revoke link and sign out',
-  'password.link_revoke_failed': "Couldn't revoke the link. Try again in a moment.",
   'password.too_common': 'This password is too easy to guess. Choose a less common one.',
 
   'seat.label': 'Your status: {state}',
@@ -33,7 +27,6 @@ export const consoleEn = {
   'seat.busy_hint': 'Keep your conversations, but pause new ones',
   'seat.away_hint': 'Not available for conversations',
   'seat.out_of_office': 'Out of office',
-  'seat.out_of_office_on': "You're out of office, and get no new conversations.",
   'seat.back': "I'm back",
   'seat.mute': 'Turn off sounds',
   'seat.unmute': 'Turn on sounds and notifications',
@@ -257,16 +250,6 @@ export const consoleEn = {
   'activity.declined': 'The visitor declined the invitation',
 
   'bot.handoff': 'Handoff',
-  'bot.confidence': '{n}% confidence',
-  'bot_step.handoff_intent': 'Request for a person',
-  'bot_step.entities': 'Detail detection',
-  'bot_step.sentiment': 'Sentiment',
-  'bot_step.plugin': 'Plug-in',
-  'bot_step.knowledge': 'Knowledge base',
-  'bot_step.llm': 'LLM',
-  'bot_step.suggestions': 'Suggested questions',
-  'bot_step.webhook': 'Webhook',
-  'bot_step.fallback': 'Fallback',
 
   'composer.reply': 'Reply',
   'composer.note': 'Note',

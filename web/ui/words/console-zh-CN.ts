@@ -16,10 +16,6 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
 
   'set_password.description': '至少 8 个字符，请勿使用常见密码',
   'password.invalid_length': '密码至少需要 8 个字符，且不能超过 1024 字节',
-  'password.link_notice': '有人为你的账号生成了密码重置链接。在{time} 之前，持有该链接的人都可以设置你的密码。',
-  'password.link_hint': '如非本人申请，请修改密码或撤销链接。撤销后，你的所有设备都会退出登录。',
-  'password.link_revoke': '撤销链接并退出登录',
-  'password.link_revoke_failed': '链接撤销失败，请稍后重试',
   'password.too_common': '密码过于常见，容易被猜到，请更换',
 
   'seat.label': '当前状态：{state}',
@@ -31,7 +27,6 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'seat.busy_hint': '继续处理当前对话，不再分配新对话',
   'seat.away_hint': '暂停接待',
   'seat.out_of_office': '休假中',
-  'seat.out_of_office_on': '你正在休假，不会收到新对话。',
   'seat.back': '结束休假',
   'seat.mute': '关闭提示音',
   'seat.unmute': '开启提示音和通知',
@@ -249,16 +244,6 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'activity.declined': '访客拒绝了邀请',
 
   'bot.handoff': '转人工',
-  'bot.confidence': '置信度 {n}%',
-  'bot_step.handoff_intent': '转人工意图',
-  'bot_step.entities': '信息识别',
-  'bot_step.sentiment': '情绪识别',
-  'bot_step.plugin': '插件',
-  'bot_step.knowledge': '知识库',
-  'bot_step.llm': '大模型',
-  'bot_step.suggestions': '推荐问题',
-  'bot_step.webhook': 'Webhook',
-  'bot_step.fallback': '兜底',
 
   'composer.reply': '回复',
   'composer.note': '备注',

@@ -14,6 +14,7 @@ export const conversationPartsEn = {
   'handoff.timeout': "The bot didn't answer in time",
   'handoff.llm': "The LLM couldn't help",
   'handoff.disabled': 'The bot was turned off',
+  'handoff.needs_agent': 'Only an agent can handle this',
   'handoff.taken_over': 'An agent took over',
 
   'conversation_header.due': 'Due in {time}',
@@ -51,4 +52,15 @@ export const conversationPartsEn = {
   'macro_step.unlabel': 'Remove label: {text}',
   'macro_step.snooze': 'Snooze for {n} min',
   'macro_step.close': 'Resolve conversation',
+
+  'bot.confidence': '{n}% confidence',
+  'bot_step.handoff_intent': 'Request for a person',
+  'bot_step.entities': 'Detail detection',
+  'bot_step.sentiment': 'Sentiment',
+  'bot_step.plugin': 'Plug-in',
+  'bot_step.knowledge': 'Knowledge base',
+  'bot_step.llm': 'LLM',
+  'bot_step.suggestions': 'Suggested questions',
+  'bot_step.webhook': 'Webhook',
+  'bot_step.fallback': 'Fallback',
 }

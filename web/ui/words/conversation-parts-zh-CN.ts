@@ -15,6 +15,7 @@ export const conversationPartsZhCN: Record<keyof typeof conversationPartsEn, str
   'handoff.timeout': '机器人回复超时',
   'handoff.llm': '大模型无法解答',
   'handoff.disabled': '机器人已停用',
+  'handoff.needs_agent': '需要人工客服处理',
   'handoff.taken_over': '客服已接管',
 
   'conversation_header.due': '剩余 {time}',
@@ -52,4 +53,15 @@ export const conversationPartsZhCN: Record<keyof typeof conversationPartsEn, str
   'macro_step.unlabel': '移除标签：{text}',
   'macro_step.snooze': '{n} 分钟后再处理',
   'macro_step.close': '结束对话',
+
+  'bot.confidence': '置信度 {n}%',
+  'bot_step.handoff_intent': '转人工意图',
+  'bot_step.entities': '信息识别',
+  'bot_step.sentiment': '情绪识别',
+  'bot_step.plugin': '插件',
+  'bot_step.knowledge': '知识库',
+  'bot_step.llm': '大模型',
+  'bot_step.suggestions': '推荐问题',
+  'bot_step.webhook': 'Webhook',
+  'bot_step.fallback': '兜底',
 }

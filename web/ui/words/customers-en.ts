@@ -67,6 +67,8 @@ export const customersEn = {
   'merge.field': 'Field',
   'merge.this': 'This customer',
   'merge.other': 'Other customer',
+  'merge.keeps_this': "This customer's name and main address are kept.",
+  'merge.keeps_other': "The other customer's name and main address are kept.",
   'merge.warning':
     "Merging only links the two customers. Nothing is copied or deleted, and neither sees the other's conversations. To undo it, select Unlink on the customer's page.",
 

@@ -63,6 +63,8 @@ export const customersZhCN: Record<keyof typeof customersEn, Word> = {
   'merge.field': '字段',
   'merge.this': '当前客户',
   'merge.other': '另一位客户',
+  'merge.keeps_this': '将保留当前客户的姓名和主邮箱。',
+  'merge.keeps_other': '将保留另一位客户的姓名和主邮箱。',
   'merge.warning':
     '合并只会关联两位客户，不会复制或删除任何内容，双方也看不到对方的对话。如需撤销，请在客户页面选择“取消关联”。',
 

@@ -19,7 +19,7 @@ export const erasureEn = {
     one: "This includes 1 ticket that began with someone else's answer to an email of theirs{numbers}.",
     other: "This includes {n} tickets that began with someone else's answer to an email of theirs{numbers}.",
   },
-  'erasure.guest': {
+  'erasure.participant': {
     one: "Their emails and address in 1 other customer's ticket are erased too{numbers}.",
     other: 'Their emails and address in {n} tickets of other customers are erased too{numbers}.',
   },

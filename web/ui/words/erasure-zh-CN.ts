@@ -9,7 +9,7 @@ export const erasureZhCN: Record<keyof typeof erasureEn, Word> = {
   'erasure.kept': '“可能是同一人”的其他客户不会被删除，请随后在审计日志中核查。',
   'erasure.done': '已删除该客户的数据。',
   'erasure.linked': '其中 {n} 个工单源于他人对该客户相关邮件的回复{numbers}。',
-  'erasure.guest': '该客户在其他客户的 {n} 个工单中的邮件和邮箱地址也会被删除{numbers}。',
+  'erasure.participant': '该客户在其他客户的 {n} 个工单中的邮件和邮箱地址也会被删除{numbers}。',
   'erasure.archived': '其中 {n} 个工单的已归档邮件保持不变{numbers}。',
   'erasure.numbers': '（{numbers}）',
   'erasure.other_threads': '该客户不会再收到其他客户工单中的邮件。他人在这些工单中写的内容可能仍会提到或引用该客户。',

@@ -13,6 +13,11 @@ export const teamEn = {
   'team_overview.no_agents': 'No agents found',
   'team_overview.unreachable': 'Unreachable',
   'team_overview.unreachable_hint': "Connection lost. They won't get new conversations until they reconnect.",
+  'team_overview.absence_start': 'Set out of office',
+  'team_overview.absence_start_hint':
+    'Their open tickets return to the queue, and they get no new conversations until they are back.',
+  'team_overview.absence_end': 'End out of office',
+  'team_overview.absence_end_hint': 'They can get new conversations again.',
   'team_overview.offline': 'Offline',
   'team_overview.no_risk': 'No conversations are at risk',
   'team_overview.no_open': 'No open conversations',

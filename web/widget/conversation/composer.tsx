@@ -19,7 +19,6 @@ import { useSuggestions } from '../suggestions/use-suggestions.ts'
 import './composer.css'
 import type { Files } from '../../ui/use-files.ts'
 import { remainingChars } from './draft.ts'
-import { sendAfterUploads } from './send-after-uploads.ts'
 import { Uploads } from './uploads.tsx'
 
 const EmojiPicker = lazy(() => import('../../ui/emoji-picker.tsx').then(module => module.EmojiPicker))
@@ -46,13 +45,10 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
   const setText = edited ? setEdit : (next: string) => chat.typing(next)
 
   const uploads = edited ? [] : state.uploads.filter(upload => upload.state !== 'failed')
-  const isUploading = uploads.some(upload => upload.state !== 'done')
   const remaining = remainingChars(text)
   const canSend = (text.trim() !== '' || uploads.length > 0) && (remaining === null || remaining >= 0)
   // If the visitor sends during an upload, the text stays in the field and is sent when the upload finishes.
-  const [isSendPending, setSendPending] = useState(false)
-  const failedKeys = state.uploads.filter(upload => upload.state === 'failed').map(upload => upload.key)
-  const failedBeforeSend = useRef(failedKeys)
+  const isSendPending = !edited && state.isSendPending === true
   const isWithAgents = state.conversation?.state === 'open' || state.conversation?.state === 'waiting'
   const canSuggest = state.site.appearance.suggestions === true && !isWithAgents && !target && uploads.length === 0
   const suggestions = useSuggestions(chat, text, canSuggest)
@@ -66,34 +62,23 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
   }, [page.view, page.isFullScreen])
   useLayoutEffect(() => autosize(field.current), [text])
 
-  const finish = () => {
-    setSendPending(false)
-    onTarget(null)
-  }
   const send = () => {
     if (!canSend) return
     if (edited) {
       if (edited.seq !== null && text.trim() !== edited.text) chat.edit(edited.seq, text.trim())
-      finish()
-    } else if (isUploading) {
-      failedBeforeSend.current = failedKeys
-      setSendPending(true)
+      onTarget(null)
     } else {
       const replyTo = target?.item.seq ?? undefined
-      if (chat.send(text.trim(), { files: uploads.map(upload => upload.key), ...(replyTo && { replyTo }) })) finish()
+      const keys = uploads.map(upload => upload.key)
+      if (chat.send(text.trim(), { files: keys, ...(replyTo && { replyTo }) })) onTarget(null)
     }
   }
+  const wasSendPending = useRef(false)
   useEffect(() => {
-    if (!isSendPending || isUploading) return
-    // If an upload has failed since, the text may not make sense without the file.
-    if (!canSend || failedKeys.some(key => !failedBeforeSend.current.includes(key))) setSendPending(false)
-    else send()
-  }, [isSendPending, isUploading])
-  const onLeave = useRef(() => {})
-  onLeave.current = () => {
-    if (isSendPending && isUploading) sendAfterUploads(chat, target?.item.seq ?? undefined)
-  }
-  useLayoutEffect(() => () => onLeave.current(), [])
+    const wasSent = wasSendPending.current && !edited && !text && uploads.length === 0
+    if (wasSent) onTarget(null)
+    wasSendPending.current = isSendPending
+  }, [isSendPending])
 
   const insert = (emoji: string) => {
     const { selectionStart = text.length, selectionEnd = text.length } = field.current ?? {}

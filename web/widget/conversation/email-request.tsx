@@ -2,7 +2,7 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import type { ChatState } from '../../protocol/state.ts'
 import { isComposing } from '../../ui/keys.ts'
 import { useTranslator } from '../../ui/translator.ts'
-import { VALUE_MAX, validateField } from '../pre-chat/fields.ts'
+import { normalizeEmail, VALUE_MAX, validateField } from '../pre-chat/fields.ts'
 import { FormField } from '../pre-chat/form-field.tsx'
 import { changeWords } from './change-words.ts'
 
@@ -31,7 +31,7 @@ export function EmailRequest({ isAutomatic, onSave, change }: EmailRequestProps)
       onSubmit={event => {
         event.preventDefault()
         setSubmitted(true)
-        if (!error) onSave(email.trim())
+        if (!error) onSave(normalizeEmail(email))
       }}
       onKeyDown={event => {
         if (!change || event.key !== 'Escape' || isComposing(event)) return

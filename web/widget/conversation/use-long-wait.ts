@@ -1,17 +1,30 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { TimelineItem } from '../../protocol/state.ts'
+import { last } from '../../ui/list.ts'
 
 const LONG_WAIT_MS = 120_000
 
 /** Whether the visitor has waited for two minutes, and no agent has written in this conversation. */
 export function useLongWait(isWithAgents: boolean, thread: readonly TimelineItem[]): boolean {
-  const isUnanswered = isWithAgents && !thread.some(item => item.kind === 'message' && item.from === 'agent')
+  const since = isWithAgents ? waitingSince(thread) : undefined
   const [isLong, setLong] = useState(false)
   useEffect(() => {
-    setLong(false)
-    if (!isUnanswered) return
-    const timer = setTimeout(() => setLong(true), LONG_WAIT_MS)
+    if (since === undefined) return setLong(false)
+    // The device's clock may be behind the node's.
+    const waited_ms = Math.max(0, Date.now() - since)
+    const timer = setTimeout(() => setLong(true), LONG_WAIT_MS - waited_ms)
     return () => clearTimeout(timer)
-  }, [isUnanswered])
-  return isUnanswered && isLong
+  }, [since])
+  return since !== undefined && isLong
+}
+
+/** When the conversation began, or continued after a bot's last message. Undefined once an agent has written. */
+export function waitingSince(thread: readonly TimelineItem[]): number | undefined {
+  let since: number | undefined
+  for (const item of thread) {
+    if (item.kind === 'message' && item.from === 'agent') return undefined
+    if (item.kind === 'message' && item.bot) since = undefined
+    else if (item.kind !== 'prompt') since ??= item.at
+  }
+  return since ?? last(thread)?.at
 }

@@ -65,3 +65,11 @@ it('turns answers into single-line facts, and omits empty ones', () => {
     address: '1 Main St Leeds',
   })
 })
+
+it('accepts a full-width address, and saves it in half-width', () => {
+  const typed = 'ｌｉｎ＠ｑｑ。example'
+  expect(validateField({ name: 'email' }, typed)).toBeNull()
+  const values = new Map(Object.entries({ email: typed, billing: typed, order: '好。' }))
+  const facts = factsOf(values, [{ name: 'email' }, { name: 'billing', type: 'email' }, { name: 'order' }])
+  expect(facts).toEqual({ email: 'lin@qq.example', billing: 'lin@qq.example', order: '好。' })
+})

@@ -30,10 +30,18 @@ export function describeField(field: Field, t: Translator, locale = t.locale) {
   }
 }
 
+/** Replaces the full-width characters of Chinese input methods. NFKC keeps the full stop that they type for a dot. */
+export const normalizeEmail = (text: string) => text.normalize('NFKC').replace(/。/g, '.').trim()
+
 /** Facts are single lines, so line breaks and tabs become spaces. */
-export const factsOf = (values: Values): Facts =>
+export const factsOf = (values: Values, fields: readonly Field[] = []): Facts =>
   Object.fromEntries(
-    Array.from(values, ([name, value]) => [name, value.replace(/\s+/g, ' ').trim()]).filter(([, value]) => value),
+    Array.from(values, ([name, value]) => [
+      name,
+      fields.some(field => field.name === name && typeOf(field) === 'email')
+        ? normalizeEmail(value)
+        : value.replace(/\s+/g, ' ').trim(),
+    ]).filter(([, value]) => value),
   )
 
 /** Returns the form's fields. A closed site always includes name and email, so that the reply can reach the visitor. */
@@ -50,5 +58,5 @@ export function validateField(field: Field, value = ''): Key | null {
   // Phone numbers are written in too many ways for a stricter check.
   if (type === 'phone') return (text.match(/\p{Nd}/gu)?.length ?? 0) < PHONE_DIGITS_MIN ? 'form.invalid_phone' : null
   if (type !== 'email') return null
-  return /^[^\s@]+@[^\s@.]+(\.[^\s@.]+)+$/.test(text) ? null : 'form.invalid_email'
+  return /^[^\s@]+@[^\s@.]+(\.[^\s@.]+)+$/.test(normalizeEmail(text)) ? null : 'form.invalid_email'
 }

@@ -54,7 +54,7 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
       return
     }
     // Emptying the address that the form showed deletes it.
-    chat.about({ ...(state.email && values.has('email') && { email: '' }), ...factsOf(values) }, true)
+    chat.about({ ...(state.email && values.has('email') && { email: '' }), ...factsOf(values, fields) }, true)
     if (team && team !== state.team) chat.setTeam(team)
     if (chat.send(message.trim())) onSent()
   }

@@ -1,0 +1,1 @@
+import{r as e}from"./contact-BBgqTcNj.js";function t(t){return e(`email`,t).replace(/"[^"]*"/g,``).split(/[,;、\n]/).flatMap(e=>{let t=e.split(/[\s<>]+/).filter(e=>e.includes(`@`));return t.length?t:e.trim()?[e.trim()]:[]}).map(e=>e.toLowerCase())}export{t};

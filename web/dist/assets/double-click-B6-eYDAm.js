@@ -1,0 +1,1 @@
+function e(){let e;addEventListener(`click`,t=>{let n=t.target instanceof Element?t.target.closest(`button, a[href], [role="option"]`):null,r=n?.textContent;t.detail<2?e={control:n,text:r}:n&&e?.control&&(n!==e.control||r!==e.text)&&(t.preventDefault(),t.stopPropagation())},!0)}export{e as guardDoubleClicks};

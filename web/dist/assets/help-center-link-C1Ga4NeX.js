@@ -1,1 +1,0 @@
-import{W as e,et as t,f as n,q as r,tt as i}from"./admin-DQgrQGn7.js";function a(){let a=e(),o=r(),s=`${o.api.nodes[0]??``}help/${encodeURIComponent(o.account.site)}`;return i(`a`,{class:`btn small`,href:s,target:`_blank`,rel:`noopener noreferrer`,children:[i(t,{path:n,size:14}),a(`help_center.open`)]})}export{a as t};

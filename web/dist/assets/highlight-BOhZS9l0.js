@@ -1,1 +1,0 @@
-import{A as e,Mr as t,hr as n}from"./console-BKBpko4N.js";function r({text:r,query:i}){let[a,o,s]=e(r,i)??[r];return n(t,{children:[a,o&&n(`mark`,{children:o}),s]})}export{r as t};

@@ -1,1 +1,0 @@
-import{_n as e,hr as t}from"./console-BKBpko4N.js";function n({enter:n=`palette.key_select`,children:r}){let i=e();return t(`p`,{class:`keyboard-hints`,"aria-hidden":`true`,children:[t(`span`,{children:[t(`kbd`,{children:`↑`}),t(`kbd`,{children:`↓`}),i(`composer.key_navigate`)]}),t(`span`,{children:[t(`kbd`,{children:`↵`}),i(n)]}),r]})}export{n as t};

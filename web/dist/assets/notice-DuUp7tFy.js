@@ -1,1 +1,0 @@
-import{fn as e,hr as t}from"./console-BKBpko4N.js";function n({title:n,text:r,button:i,onClick:a}){return t(e,{title:n,fields:[],submitLabel:i,onSubmit:async()=>a(),explain:()=>({text:``}),children:t(`p`,{role:`alert`,children:r})})}export{n as t};

@@ -1,1 +1,0 @@
-import{t as e}from"./code-A9S8Ohps.js";import{t}from"./sheet-Cr63FZRH.js";import{W as n,tt as r}from"./admin-DQgrQGn7.js";function i({title:i,description:a,secret:o,onClose:s}){let c=n();return r(t,{title:c(i),onClose:s,children:[r(`p`,{children:c(a)}),r(e,{text:o,label:c(i)}),r(`p`,{class:`hint`,children:c(`common.shown_once`)})]})}export{i as t};

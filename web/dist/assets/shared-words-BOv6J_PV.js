@@ -1,1 +1,0 @@
-import{ot as e}from"./admin-DQgrQGn7.js";var t=()=>e();export{t};

@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./admin-CBTDSW94.css"])))=>i.map(i=>d[i]);
-import{K as e,_t as t,q as n,rt as r,vt as i}from"./admin-DQgrQGn7.js";function a(){let a=n(),o=e(`end-to-end`).value,s=o?.enabled&&crypto.subtle?o.signing_key:void 0,[c,l]=t();return i(()=>{s&&r(()=>import(`./keys-CTleuhGL.js`).then(e=>e.trustedFingerprint(a,s)),__vite__mapDeps([0]),import.meta.url).then(l)},[a,s]),s?c:void 0}export{a as t};

@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./console-JBTho23e.css","./template-dialog-D7K2SA0O.css"])))=>i.map(i=>d[i]);
-import{Cr as e,Qt as t,Sr as n,Xt as r,cr as i,mr as a}from"./console-BKBpko4N.js";var o=a(()=>i(()=>import(`./template-dialog-BmI8B7gj.js`).then(e=>e.TemplateDialog),__vite__mapDeps([0,1]),import.meta.url));function s(){let{api:i}=t().desk,a=r().me.role===`viewer`,[o,s]=n([]);return e(()=>{a||i.get(`whatsapp-numbers`).then(e=>s(e.numbers),()=>{})},[i,a]),o}export{s as n,o as t};

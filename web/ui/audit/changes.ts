@@ -1,0 +1,77 @@
+// Reads the changed fields that follow the request in an entry's target, and describes them.
+import { sanitizeName } from '../text.ts'
+
+/** Returns the name of an `agent`, `team` or `session`, if it is known. */
+export type NameOf = (kind: string, id: string) => string | undefined
+/** The values before and after, or an empty list if the log omits them. */
+type Changes = Readonly<Record<string, readonly unknown[]>>
+
+/** English and Chinese labels. Other fields are shown with their name in the API. */
+const LABELS: Readonly<Record<string, readonly [string, string]>> = {
+  added: ['Added', '新增'],
+  agent: ['Teammate', '成员'],
+  api_key: ['Name', '名称'],
+  archive_after_days: ['Archive after (days)', '归档天数'],
+  capacity: ['Capacity', '接待上限'],
+  changed: ['Changed', '修改'],
+  credentials: ['Credentials', '凭据'],
+  enabled: ['Enabled', '启用'],
+  identity: ['Identity verification', '身份验证'],
+  imported: ['Imported', '导入'],
+  name: ['Name', '名称'],
+  on: ['Enabled', '启用'],
+  rejected: ['Rejected', '拒绝'],
+  require_second_factor: ['Require a second factor', '要求两步验证'],
+  retention_days: ['Retention (days)', '保留天数'],
+  role: ['Role', '角色'],
+  scopes: ['Permissions', '权限'],
+  setting: ['Value', '值'],
+  skills: ['Skills', '技能'],
+  suspended: ['Suspended', '停用'],
+  team: ['Team', '团队'],
+  teams: ['Teams', '团队'],
+}
+const WORDS = {
+  en: { yes: 'yes', no: 'no', none: 'none', changed: 'changed', colon: ': ', comma: ', ' },
+  'zh-CN': { yes: '是', no: '否', none: '无', changed: '已修改', colon: '：', comma: '、' },
+}
+const ROLES: Readonly<Record<string, string>> = {
+  viewer: '只读',
+  agent: '客服',
+  supervisor: '主管',
+  admin: '管理员',
+  owner: '所有者',
+}
+
+/** A path has no spaces, so the first space ends it. */
+export function splitTarget(target: string): { request: string; changes: Changes } {
+  const [, request, json] = /^(\/\S*) (\{.*\})$/s.exec(target) ?? []
+  try {
+    if (request && json) return { request, changes: JSON.parse(json) as Changes }
+  } catch {
+    // The whole target is then shown as the request.
+  }
+  return { request: target, changes: {} }
+}
+
+/** Returns one text for each changed field, such as "Role: agent → admin". */
+export function describeChanges({ target }: { target: string }, nameOf: NameOf, language: string): string[] {
+  const isChinese = language === 'zh-CN'
+  const words = WORDS[isChinese ? 'zh-CN' : 'en']
+  const show = (field: string, value: unknown): string => {
+    if (Array.isArray(value)) return value.map(item => show(field, item)).join(words.comma) || words.none
+    if (typeof value === 'boolean') return value ? words.yes : words.no
+    if (value === null || value === '') return words.none
+    if (typeof value !== 'string') return JSON.stringify(value)
+    if (field === 'role') return (isChinese && ROLES[value]) || value
+    return sanitizeName(nameOf(field === 'teams' ? 'team' : field, value) ?? value)
+  }
+  // A switch that is off in something new or removed has not changed.
+  const isNews = (pair: readonly unknown[]) => !(pair.includes(null) && pair.includes(false))
+  return Object.entries(splitTarget(target).changes)
+    .filter(([, pair]) => isNews(pair))
+    .map(([field, pair]) => {
+      const values = (pair[0] === null ? pair.slice(1) : pair).map(value => show(field, value))
+      return `${LABELS[field]?.[isChinese ? 1 : 0] ?? field}${words.colon}${values.join(' → ') || words.changed}`
+    })
+}
