@@ -1114,7 +1114,7 @@ components:
         reason:
           type: string
           maxLength: 256
-          description: The agent's reason for closing the conversation. Only agents see it.
+          description: The agent's reason for closing the conversation. Visitors see only the system's reason, merged.
     ask_ping:
       type: object
       properties:
@@ -1377,7 +1377,7 @@ components:
       description: >-
         An entry in a session. Its fields depend on kind, and are listed here with optional fields in brackets.
         Conversation events are message (from, text, [attachments], [reply_to], [choices], [cid]), assigned (agent, [name]),
-        closed (by, [reason], which only agents receive) and queued (by).
+        closed (by, [reason], which visitors receive only for a merge) and queued (by).
         Action events all have from and an optional cid. They are note (text, [mentions], [attachments]), edited (of, text), recalled (of),
         reaction (of, emoji, "on"), label (label, "on"), snoozed (conversation, until), reopened (conversation),
         rated (conversation, score, [comment]), attribute (whose, name, [value]), merged (earlier, upto),
@@ -1521,7 +1521,7 @@ components:
               minimum: 0
               maximum: 1
             handoff:
-              enum: [requested, upset, low_confidence, entry, timeout, llm, disabled, taken_over, null]
+              enum: [requested, upset, low_confidence, entry, timeout, llm, disabled, taken_over, needs_agent, null]
     say_typing:
       type: object
       required: [session, from, "on"]
