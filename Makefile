@@ -410,6 +410,11 @@ bench-capacity: build ## find the highest load with a mean response under 50 ms,
 	@other=$$(scripts/build-commit.sh "$$(git rev-parse --verify '$(BASE)^{commit}')") && sync --file-system "$$other" && \
 		'$(EVERDESK_BENCH_BIN)' scenarios --against "$$other" $(ARGS)
 
+.PHONY: bench-requests
+bench-requests: setup $(if $(GIVEN_BIN),,build) ## measure every everyday action at two sizes, also for the commit BASE (SEED, TICKETS, ONLY=REGEX)
+	@other=$(if $(BASE),$$(scripts/build-commit.sh '$(BASE)'),'$(BASE_BIN)') && sync && cd web && \
+		EVERDESK_BIN='$(or $(GIVEN_BIN),$(EVERDESK_BIN))' BASE_BIN="$$other" npx vitest run --config bench/vitest.config.ts
+
 .PHONY: bench-sustained
 bench-sustained: build ## hold a load for 15 minutes or 40 GB, and check that nothing is lost (ARGS="--rate N --overload-secs 60")
 	@$(SYNC_BINARIES)

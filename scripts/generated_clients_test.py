@@ -21,6 +21,7 @@ from urllib.request import ProxyHandler, Request, build_opener
 GUIDE = Path(__file__).resolve().parent.parent / "docs/guides/generated-clients.md"
 VENV = Path(os.environ["EVERDESK_CACHE"], "tools/venv-clients")
 PYTHON_TOOLS = "openapi-generator-cli==7.26.0 openapi-spec-validator==0.9.0"
+# The guide pins the generator and TypeScript, because the generator crashes with TypeScript 7 (hey-api/hey-api#4235).
 NODE_TOOLS = "tsx@4.23.18 @types/node@20"
 PASSWORD = "correct horse battery staple"
 RECEIPT = b"%PDF-1.4\n" + bytes(range(256)) * 1024

@@ -94,7 +94,10 @@ fn fill(index: &Index, generator: &mut TextGenerator, messages: u64) -> anyhow::
         let seq = number % SESSION_MESSAGES + 1;
         let place = SearchPosition { ts_ms: 1_790_000_000_000 + number * 37, session, seq };
         let by = if number.is_multiple_of(2) { SaidBy::Visitor } else { SaidBy::Agent };
-        writer.put(&IndexedMessage { site: SITE, place, text_seq: seq, by, text: text.into() }, false)?;
+        writer.put(
+            &IndexedMessage { site: SITE, place, text_seq: seq, by, text: text.into(), email_body: String::new() },
+            false,
+        )?;
         if number.is_multiple_of(COMMIT_EVERY) || number == messages {
             writer.commit(Progress::Feed { after: number, again: 0 })?;
         }

@@ -114,7 +114,7 @@ async fn visit(nodes: Vec<String>, script: Rc<Script>, outcomes: Rc<Outcomes>, u
             Err(error) => return outcomes.record_error(&error),
         };
         for _ in 0..QUESTIONS_PER_CONVERSATION {
-            visitor.ask_at(Instant::now() + think_time(THINK_TIME), true).await;
+            visitor.ask_at(Instant::now() + think_time(THINK_TIME)).await;
             if Instant::now() >= until {
                 break;
             }

@@ -97,6 +97,7 @@ impl<'a> Message<'a> {
             Command::PutResources { .. } | Command::CountTokens { .. } | Command::SetSla { .. } => None,
             Command::VisitorLeft { .. } | Command::QueuedAudit { .. } | Command::Close { .. } => None,
             Command::Directory { .. } | Command::ReportIdentifiers { .. } | Command::PruneAudit { .. } => None,
+            Command::EraseAuditValues { .. } => None,
             Command::RecordUse { .. } | Command::Expire { .. } | Command::ReplaceResources { .. } => None,
             Command::MergeTicket { .. } | Command::LinkTicket { .. } | Command::LeftChat { .. } => None,
             Command::Ticket { .. } | Command::SetSiteSla { .. } | Command::Ownership { .. } => None,

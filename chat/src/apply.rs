@@ -387,6 +387,7 @@ impl Shard {
             Command::Audit { site, act } => self.audit_act(rows, site, *act, self.work.clock_ms),
             Command::QueuedAudit { site, act, at_ms } => self.audit_queued(rows, site, *act, at_ms),
             Command::PruneAudit { site, upto } => self.prune_audit(rows, site, upto),
+            Command::EraseAuditValues { site, after } => self.erase_audit_values(rows, site, after),
             Command::AttachmentChunk { session, attachment, by, variant, number, bytes } => {
                 self.attachment_chunk(rows, (session, attachment), by, (variant, number), bytes.0)
             }

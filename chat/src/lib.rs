@@ -62,8 +62,9 @@ pub use reports::departures::WaitingVisitors;
 pub use reports::drilldown::{DrilldownPage, DrilldownReader};
 pub use reports::query::ReportReader;
 pub use reports::rollup::{label_id, mailbox_id};
+pub use session::ERASURE_REASON;
 pub use session::actions::is_recalled;
-pub use session::automatic::{AWAY_DEVICE, AutomaticText, Withheld};
+pub use session::automatic::{AWAY_DEVICE, AutomaticText, Withheld, is_from_api_key};
 pub use session::channels::audience::{Audience, customer_since, is_on as is_on_email};
 pub use session::channels::channel::{ChannelTask, ChannelWork};
 pub use session::channels::channel_rating::{ORIGINAL_EMAIL_NAME, starts_with_score};
@@ -76,7 +77,8 @@ pub use session::log::disclosure::{Disclosure, Privacy};
 pub use session::log::expiry::ExpiryCheck;
 pub use session::log::history::{HistoryPage, HistoryRange};
 pub use session::log::notes::{
-    DEVICE_REFUSED_REPLY, omission_note_cid, quoted_email, refused_note_cid, trimmed_note_cid, trimmed_note_target,
+    DEVICE_CONFIRMATION_ANSWER, DEVICE_REFUSED_REPLY, omission_note_cid, quoted_email, refused_note_cid,
+    trimmed_note_cid, trimmed_note_target,
 };
 pub use session::log::unread::{UnreadReplies, is_reply};
 pub use session::rule_context::{RuleContext, possible_triggers};

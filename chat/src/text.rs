@@ -71,13 +71,15 @@ pub fn folded_without_separators(text: &str) -> String {
     let mut out = String::with_capacity(folded.len());
     let mut rest = folded.as_str();
     while let Some(c) = rest.chars().next() {
-        if !is_inside_name(c) && !",#_<>()\"".contains(c) {
+        if !is_inside_name(c) && !matches!(c, ',' | '#' | '_' | '<' | '>' | '(' | ')' | '"') {
             out.push(c);
         }
         rest = &rest[c.len_utf8()..];
-        let after = rest.trim_start_matches(is_inside_number);
-        if c.is_ascii_digit() && after.starts_with(|next: char| next.is_ascii_digit()) {
-            rest = after;
+        if c.is_ascii_digit() {
+            let after = rest.trim_start_matches(is_inside_number);
+            if after.starts_with(|next: char| next.is_ascii_digit()) {
+                rest = after;
+            }
         }
     }
     out

@@ -53,12 +53,12 @@ use node_sockets::calls::sessions::{SessionRequest, SessionView};
 use node_sockets::notices::{self, AgentActivityRequest, NoticeRecipientsRequest};
 use node_sockets::reads::customer_activity::{self, KeeperRequest, LastActivityRequest};
 use node_sockets::reads::customers::{
-    self, CustomerRequest, DirectoryScanRequest, MatchesRequest, SessionPrefixRequest,
+    self, CustomerBatchRequest, CustomerRequest, DirectoryScanRequest, MatchesRequest, SessionPrefixRequest,
 };
 use node_sockets::reads::earlier_messages;
 use node_sockets::reads::filtered::{self, FilteredRequest};
 use node_sockets::reads::inbox::{self, CountsRequest, InboxRequest, LinesRequest, SiteChangesRequest};
-use node_sockets::reads::known_customer::{self, RouteFactsRequest, SessionDetailsRequest};
+use node_sockets::reads::known_customer::{self, RouteFactsRequest, SessionDetailsRequest, SessionLabelsRequest};
 use node_sockets::reads::lists::{self, BlockedNameRequest, ListDigestRequest};
 use node_sockets::reads::reports::{
     self, ConversationNumbersRequest, ConversationTimesRequest, DrilldownRequest, ErasedCountsRequest,
@@ -118,7 +118,7 @@ handlers! {
     ReplicaReportRequest => |request| read(node, move |node| Ok(replica_report(node, request.shard))).await,
     ClockRequest => |_| Ok(cluster::shard::now_ms()),
     ProcessRequest => |request| Ok(request.may_be_running(node)),
-    WarningsRequest => |_| Ok(warnings::all()),
+    WarningsRequest => |request| Ok(request.answer(node)),
     BrokenMailboxesRequest => |_| Ok(node_channels::email::outages::sentences()),
     EncoderRequest => |_| Ok(node_bots::encoder::status()),
     ChangedSitesRequest => |request| Ok(desk_changes::local(node, &request)),
@@ -148,7 +148,7 @@ handlers! {
     OwnSeatRequest => |request| node_api::local_seat(node, request.agent).await,
     LoginsRequest => |request| agents::local_logins(node, request.agent).await,
     ForgetLoginsRequest => |_| {
-        hub.confirmed_logins.forget(std::time::Instant::now());
+        hub.confirmed_logins.forget();
         Ok(())
     },
     DeskRequest => |request| desk::inspect(node, request.site, request.only_seat).await,
@@ -183,11 +183,13 @@ handlers! {
     },
     CustomersRequest => |request| read(node, move |node| inbox::local_customers(node, &request.0)).await,
     CustomerRequest => |request| customers::inspect(node, request.site, request.session).await,
+    CustomerBatchRequest => |request| customers::inspect_batch(node, request).await,
     LastActivityRequest => |request| customer_activity::inspect(node, request.session).await,
     KeeperRequest => |request| customer_activity::keeper(node, request.session).await,
     MatchesRequest => |request| read(node, move |node| customers::local_matches(node, &request)).await,
     SessionPrefixRequest => |request| read(node, move |node| customers::local_with_prefix(node, &request)).await,
     SessionDetailsRequest => |request| known_customer::local_details(node, request).await,
+    SessionLabelsRequest => |request| read(node, move |node| known_customer::local_labels(node, &request)).await,
     RouteFactsRequest => |request| read(node, move |node| known_customer::local_route_facts(node, request.site)).await,
     DirectoryScanRequest => |_| read(node, customers::local_scans).await,
     OnlineRequest => |request| Ok(node_api::on_this_node(hub, &request)),

@@ -29,10 +29,35 @@ pub fn fill_or(text: &str, value: impl Fn(&str) -> Option<String>, default: impl
     out
 }
 
+/// Whether canned replies, macros and rules fill in this variable. Page data can have any name.
+pub fn is_known(name: &str) -> bool {
+    matches!(name, "site" | "agent.name" | TICKET_NUMBER)
+        || name.strip_prefix("visitor.").is_some_and(|rest| !rest.is_empty())
+}
+
+/// Checks the texts of a canned reply, macro or rule. The variables of its `stored` texts pass, so that it stays editable.
+/// # Errors
+/// A message that names the first unknown variable and the valid ones.
+pub fn check(texts: &[&str], stored: &[&str]) -> Result<(), String> {
+    let is_stored = |name: &str| stored.iter().any(|text| names(text).any(|known| known == name));
+    let unknown = texts.iter().flat_map(|text| names(text)).find(|name| !is_known(name) && !is_stored(name));
+    let valid = "{{visitor.name}}, {{visitor.ATTRIBUTE}}, {{agent.name}}, {{site}} or {{ticket.number}}";
+    unknown.map_or(Ok(()), |name| Err(format!("{{{{{name}}}}} is not a variable: use {valid}")))
+}
+
+/// The names of a text's variables, so that a caller reads only the values that it needs.
+pub fn names(text: &str) -> impl Iterator<Item = &str> {
+    with_fallbacks(text).map(|variable| variable.split_once('|').map_or(variable, |(name, _)| name.trim_end()))
+}
+
 /// The names of the variables that have no fallback, not even an empty one.
 pub fn without_fallback(text: &str) -> impl Iterator<Item = &str> {
+    with_fallbacks(text).filter(|variable| !variable.contains('|'))
+}
+
+fn with_fallbacks(text: &str) -> impl Iterator<Item = &str> {
     let parts = std::iter::successors(split_at_variable(text), |&(_, _, after)| split_at_variable(after));
-    parts.map(|(_, variable, _)| variable.trim()).filter(|variable| !variable.contains('|'))
+    parts.map(|(_, variable, _)| variable.trim())
 }
 
 /// The text before the first variable, the text between its braces, and the text after it.
@@ -58,9 +83,34 @@ mod tests {
     }
 
     #[test]
+    fn unknown_variable_is_refused_unless_it_is_stored() {
+        assert_eq!(check(&["{{ site }} {{agent.name|we}}", "{{visitor.plan}} {{ticket.number}}"], &[]), Ok(()));
+        for name in ["customer.name", "visitor.", "agent.email"] {
+            let text = format!("Hi {{{{{name}|you}}}}");
+            let error = check(&["Hello", &text], &["{{other}}"]).unwrap_err();
+            assert!(error.starts_with(&format!("{{{{{name}}}}} is not")) && error.contains("{{site}}"), "{error}");
+            assert_eq!(check(&[&format!("{text}!")], &[&text]), Ok(()));
+        }
+    }
+
+    #[test]
+    fn first_name_is_an_attribute_and_is_not_guessed_from_the_name() {
+        let text = "{{visitor.first_name|there}}";
+        assert_eq!(fill(text, |name| (name == "visitor.name").then(|| "Dr. Jane Doe".to_owned())), "there");
+        assert_eq!(fill(text, |name| (name == "visitor.first_name").then(|| "Mary Ann".to_owned())), "Mary Ann");
+        assert_eq!(fill(text, |_| None), "there");
+    }
+
+    #[test]
     fn fallback_takes_precedence_over_the_default() {
         let filled = fill_or("{{agent.name|our team}}, {{agent.name}}", |_| None, |_| Some("ann".into()));
         assert_eq!(filled, "our team, ann");
+    }
+
+    #[test]
+    fn names_are_those_of_variables_and_not_of_words() {
+        assert!(names("Our website: {{ site | the shop }} {{visitor.website}} {{site").eq(["site", "visitor.website"]));
+        assert_eq!(names("See our site").count(), 0);
     }
 
     #[test]

@@ -93,6 +93,12 @@ features! {
     KeyCreators = 7,
     /// Spam and merged conversations are not counted as opened, and agents get the messages that waited for them.
     ReportCorrections = 7,
+    /// Every node can decode the warning about objects that are missing from the archive.
+    LostObjectWarning = 7,
+    /// A site's audit log has its team's texts, and erasing the site removes all logged values.
+    AuditTexts = 7,
+    /// Reports keep the name of a removed team.
+    RemovedTeamNames = 7,
 }
 
 /// The versions that a build supports, both ends included.

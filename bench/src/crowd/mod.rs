@@ -7,10 +7,12 @@ pub mod visitor;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
 use serde_json::{Value, json};
+use tokio::time::Instant;
 
 use crate::results::{quantile_ms, round};
 
@@ -60,6 +62,11 @@ pub struct Waits {
 /// Response times by kind of question, and errors.
 #[derive(Default)]
 pub struct Outcomes {
+    /// The measured period. Without one, everything is measured.
+    window: RefCell<Option<Range<Instant>>>,
+    /// The answers that arrived in the window, whenever their questions were due.
+    answered: Cell<u64>,
+    /// The response times of the questions that were due in the window, whenever their answers arrived.
     times_us: RefCell<BTreeMap<&'static str, Histogram<u64>>>,
     /// How long visitors waited for the acknowledgment of a question.
     acks_us: RefCell<Vec<u64>>,
@@ -78,11 +85,28 @@ impl Outcomes {
         Outcomes { keeps_acks: true, ..Outcomes::default() }
     }
 
-    pub fn record(&self, kind: &'static str, took: Duration) {
+    /// Starts a measurement, and forgets the earlier answers and response times.
+    pub fn restart(&self, window: Option<Range<Instant>>) {
+        self.window.replace(window);
+        self.answered.set(0);
+        self.times_us.borrow_mut().clear();
+    }
+
+    fn is_measured(&self, at: Instant) -> bool {
+        self.window.borrow().as_ref().is_none_or(|window| window.contains(&at))
+    }
+
+    pub fn record_answer(&self, kind: &'static str, due: Instant, arrived: Instant) {
+        if self.is_measured(arrived) {
+            self.answered.update(|count| count + 1);
+        }
+        if !self.is_measured(due) {
+            return;
+        }
         let mut times_us = self.times_us.borrow_mut();
         for kind in [kind, "all"] {
             let times = times_us.entry(kind).or_insert_with(|| Histogram::new(3).expect("3 digits are valid"));
-            *times += took.as_micros() as u64;
+            *times += (arrived - due).as_micros() as u64;
         }
     }
 
@@ -92,8 +116,10 @@ impl Outcomes {
         }
     }
 
-    pub fn record_ack(&self, took: Duration) {
-        self.acks_us.borrow_mut().push(took.as_micros() as u64);
+    pub fn record_ack(&self, due: Instant, took: Duration) {
+        if self.keeps_acks && self.is_measured(due) {
+            self.acks_us.borrow_mut().push(took.as_micros() as u64);
+        }
     }
 
     pub fn record_request(&self, name: impl FnOnce() -> String) {
@@ -123,7 +149,7 @@ impl Outcomes {
     }
 
     pub fn answered(&self) -> u64 {
-        self.times_us.borrow().get("all").map_or(0, Histogram::len)
+        self.answered.get()
     }
 
     /// Returns the mean response times divided by those of `other`, for each kind of question that both have.
@@ -137,5 +163,36 @@ impl Outcomes {
     pub fn response_times(&self) -> Value {
         let summarize = |times: &Histogram<u64>| json!({ "count": times.len(), "mean_ms": round(times.mean() / 1e3, 1), "p99_ms": quantile_ms(times, 0.99) });
         self.times_us.borrow().iter().map(|(kind, times)| (*kind, summarize(times))).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn answers_count_on_arrival_and_response_times_when_due() {
+        let start = Instant::now();
+        let at = |secs: u64| start + Duration::from_secs(secs);
+        let outcomes = Outcomes::default();
+        outcomes.record_answer("text", at(0), at(1));
+        assert_eq!(outcomes.answered(), 1);
+
+        outcomes.restart(Some(at(10)..at(20)));
+        // The warm-up's backlog is answered partly before the window, and partly in it.
+        for arrived in [9, 10, 15] {
+            outcomes.record_answer("text", at(5), at(arrived));
+        }
+        assert_eq!(outcomes.answered(), 2);
+        assert_eq!(outcomes.response_times(), json!({}));
+
+        // An overloaded cluster answers only one of these questions before the window ends.
+        for (due, arrived) in [(12, 14), (18, 20), (19, 27)] {
+            outcomes.record_answer("text", at(due), at(arrived));
+        }
+        assert_eq!(outcomes.answered(), 3);
+        assert_eq!(outcomes.response_times()["all"]["count"], 3);
+        let (mean_ms, _) = outcomes.take_times_ms().unwrap();
+        assert!((mean_ms - 4_000.0).abs() < 10.0, "{mean_ms}");
     }
 }

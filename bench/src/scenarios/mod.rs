@@ -35,6 +35,8 @@ const SPARE_FILES: u64 = 2_000;
 /// The share of a node's open files that visitors may use. A node accepts sockets for about 70% of them.
 const VISITOR_FILES_PERCENT: u64 = 63;
 const CONNECT_CONCURRENCY: usize = 32;
+/// First conversations that open at once. Each waits for its answer, so no machine starts with a backlog.
+const OPEN_CONCURRENCY: usize = 16;
 
 #[derive(Debug, clap::Args)]
 pub struct ScenariosArgs {
@@ -161,9 +163,11 @@ async fn measure(args: &ScenariosArgs, build: &Path, scenario: Scenario, duratio
     let agents = consoles.as_ref().map_or(0, console::Consoles::count);
     let visitors = connect_visitors(&cluster, count, &script, &outcomes).await?;
     eprintln!("{count} visitors and {agents} agents are connected");
+    let visitors = Box::pin(open_conversations(visitors)).await;
 
     let (from, mut chats) = (Instant::now() + think, JoinSet::new());
     let until = from + duration;
+    outcomes.restart(Some(from..until));
     for visitor in visitors {
         chats.spawn_local(chat(visitor, think, from, until));
     }
@@ -198,6 +202,17 @@ async fn connect_visitors(
     connecting.buffer_unordered(CONNECT_CONCURRENCY).try_collect().await
 }
 
+/// Lets each visitor ask a first question. Opening costs more than answering, and is rare in steady state.
+async fn open_conversations(visitors: Vec<Visitor>) -> Vec<Visitor> {
+    let opening = stream::iter(visitors).map(|mut visitor| {
+        Box::pin(async move {
+            visitor.ask_at(Instant::now()).await;
+            visitor
+        })
+    });
+    opening.buffer_unordered(OPEN_CONCURRENCY).collect().await
+}
+
 /// Scales a scenario to this machine's cores and open file limit.
 /// Returns the number of visitors to connect, and the number of users whose load they generate.
 fn scale(reference_users: usize, nodes: usize) -> anyhow::Result<(usize, usize)> {
@@ -208,13 +223,13 @@ fn scale(reference_users: usize, nodes: usize) -> anyhow::Result<(usize, usize)>
     Ok((users.max(reference_users).min(visitors_max as usize), users))
 }
 
-/// Asks questions until `until`, and measures those from `from` on. Returns the visitor to keep its connection open.
+/// Asks questions from one think time before `from` until `until`. Returns the visitor to keep its connection open.
 async fn chat(mut visitor: Visitor, think: Duration, from: Instant, until: Instant) -> Visitor {
     let mut due = from - think.mul_f64(fastrand::f64());
     // First conversations differ in length, so that they do not all close together.
     let mut question_count = fastrand::usize(..QUESTIONS_PER_CONVERSATION);
     while due < until {
-        visitor.ask_at(due, due >= from).await;
+        visitor.ask_at(due).await;
         question_count += 1;
         if question_count.is_multiple_of(QUESTIONS_PER_CONVERSATION) {
             visitor.close().await;

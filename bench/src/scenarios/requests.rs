@@ -30,7 +30,7 @@ pub async fn run(target: &TargetArgs) -> anyhow::Result<()> {
     wait::pause(SETTLE_TIME).await;
     outcomes.requests.replace(Some(Default::default()));
     for _ in 0..QUESTIONS_PER_CONVERSATION {
-        visitor.ask_at(Instant::now(), false).await;
+        visitor.ask_at(Instant::now()).await;
     }
     visitor.close().await;
     wait::pause(SETTLE_TIME).await;

@@ -11,13 +11,14 @@ use serde_json::Value;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
-use super::{connect_visitors, cpu_percent, rules};
+use super::{connect_visitors, cpu_percent, open_conversations, rules};
 use crate::bots::{add_site, request};
 use crate::channels::SITE;
 use crate::crowd::console::{self, Consoles};
 use crate::crowd::visitor::{QUESTIONS_PER_CONVERSATION, Script, Visitor};
 use crate::crowd::{Activity, Outcomes, Waits};
 use crate::indexing::{ms_until_found, new_word};
+use crate::results::round;
 use crate::target::metric_sum;
 
 /// The time from a change of load to its measurement.
@@ -28,8 +29,6 @@ const SEARCH_DELAY_MAX: Duration = Duration::from_secs(3);
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(100);
 /// The time after which every node uses a new automation rule.
 const RULES_DELAY: Duration = Duration::from_secs(5);
-/// The rate at which the first conversations open.
-const WARM_UP_MESSAGES_PER_S: f64 = 500.0;
 
 pub struct Site {
     /// This field precedes `cluster`, so that the consoles stop before the nodes do.
@@ -39,14 +38,17 @@ pub struct Site {
     prober: Visitor,
     cluster: Cluster,
     token: String,
+    script: Rc<Script>,
     outcomes: Rc<Outcomes>,
 }
 
 /// The result of one load.
 #[derive(Debug, Clone, serde::Serialize)]
 pub struct Measurement {
-    /// The message rate, counting both questions and answers.
+    /// The offered message rate, counting both questions and answers.
     pub messages_per_s: f64,
+    /// The answers that arrived during the measurement. A cluster that keeps up delivers half of `messages_per_s`.
+    pub answers_per_s: f64,
     pub mean_response_ms: Option<f64>,
     pub p99_response_ms: Option<f64>,
     #[serde(flatten)]
@@ -70,11 +72,9 @@ impl Site {
         let mut visitors = connect_visitors(&cluster, visitors + 1, &script, &outcomes).await?;
         let prober = visitors.pop().context("no visitor is connected")?;
         eprintln!("{} visitors and {agents} consoles are connected", visitors.len());
-        let mut site = Site { consoles, visitors, prober, cluster, token, outcomes };
-        let (now, period) = (Instant::now(), site.period(WARM_UP_MESSAGES_PER_S));
-        site.visitors = site.spawn_chats(period, now + period, now + period).join_all().await;
-        site.consoles.end_warm_up();
-        Ok(site)
+        let visitors = Box::pin(open_conversations(visitors)).await;
+        consoles.end_warm_up();
+        Ok(Site { consoles, visitors, prober, cluster, token, script, outcomes })
     }
 
     /// Adds automation rules, and waits until they apply.
@@ -98,6 +98,7 @@ impl Site {
     /// # Errors
     /// A console has stopped.
     pub async fn switch_off(&self, activity: Activity) -> anyhow::Result<()> {
+        self.script.switch_off(activity);
         self.consoles.switch_off(activity).await
     }
 
@@ -113,7 +114,8 @@ impl Site {
         self.outcomes.take_waits();
         let from = Instant::now() + LEAD_IN;
         let until = from + duration;
-        let chats = self.spawn_chats(self.period(messages_per_s), from, until);
+        self.outcomes.restart(Some(from..until));
+        let chats = self.spawn_chats(self.period(messages_per_s), until);
         let (cpu_percent, search_delay_ms, has_shed) = tokio::join!(
             cpu_percent(&self.cluster, from, until),
             // A backlog is largest at the end.
@@ -126,6 +128,7 @@ impl Site {
         let errors = self.errors() - errors;
         Ok(Measurement {
             messages_per_s,
+            answers_per_s: round(self.outcomes.answered() as f64 / duration.as_secs_f64(), 1),
             mean_response_ms,
             p99_response_ms,
             waits: self.outcomes.take_waits(),
@@ -141,11 +144,13 @@ impl Site {
     /// The site has had errors.
     pub async fn answers_per_cpu_s(&mut self, messages_per_s: f64, duration: Duration) -> anyhow::Result<f64> {
         let cpu = |cluster: &Cluster| cluster.pids().into_iter().map(cpu_of).sum::<Duration>();
-        let (from, cpu_before, answered_before) = (Instant::now(), cpu(&self.cluster), self.outcomes.answered());
-        self.visitors = self.spawn_chats(self.period(messages_per_s), from, from + duration).join_all().await;
+        // The CPU time is counted until the last answer, so every answer counts.
+        self.outcomes.restart(None);
+        let cpu_before = cpu(&self.cluster);
+        self.visitors = self.spawn_chats(self.period(messages_per_s), Instant::now() + duration).join_all().await;
         let used = cpu(&self.cluster).saturating_sub(cpu_before);
         ensure!(self.errors() == 0, "{} had {} errors", self.cluster.binary().display(), self.errors());
-        Ok((self.outcomes.answered() - answered_before) as f64 / used.as_secs_f64())
+        Ok(self.outcomes.answered() as f64 / used.as_secs_f64())
     }
 
     /// Waits until load shedding stops. With `needs_search`, it also waits until the search index has caught up.
@@ -166,8 +171,7 @@ impl Site {
     }
 
     /// Starts one task per visitor, which asks a question every `period` and finally returns the visitor.
-    /// Questions that are due before `from` are not measured.
-    fn spawn_chats(&mut self, period: Duration, from: Instant, until: Instant) -> JoinSet<Visitor> {
+    fn spawn_chats(&mut self, period: Duration, until: Instant) -> JoinSet<Visitor> {
         let mut chats = JoinSet::new();
         // Visitors close in rotation, because a random number of closes would add noise.
         let first = fastrand::usize(..QUESTIONS_PER_CONVERSATION);
@@ -177,7 +181,7 @@ impl Site {
             let mut due = Instant::now() + period.mul_f64(fastrand::f64());
             chats.spawn_local(async move {
                 while due < until {
-                    visitor.ask_at(due, due >= from).await;
+                    visitor.ask_at(due).await;
                     question_count += 1;
                     if closes && question_count.is_multiple_of(QUESTIONS_PER_CONVERSATION) {
                         visitor.close().await;

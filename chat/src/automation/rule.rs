@@ -49,7 +49,27 @@ impl Rule {
         let due_ms = context.due_ms(self.trigger, self.after_ms)?;
         // Further messages of a waiting customer belong to the same breach.
         let is_repeat = self.trigger == AutomationTrigger::SlaBreached && context.run_during_wait.contains(&self.name);
-        (!is_repeat && context.anchor_ms >= self.since_ms && context.matches(&self.conditions)).then_some(due_ms)
+        let is_match = if self.needs_earlier_labels(context) {
+            context.matches_with_labels(&self.conditions, &context.earlier_labels)
+        } else {
+            context.matches(&self.conditions)
+        };
+        (!is_repeat && context.anchor_ms >= self.since_ms && is_match).then_some(due_ms)
+    }
+
+    /// Whether the caller must add the earlier labels to the context before the rule is evaluated. A new conversation
+    /// has no labels yet, so a rule on its start tests those of the customer's earlier ones.
+    pub fn needs_earlier_labels(&self, context: &RuleContext) -> bool {
+        matches!(self.trigger, AutomationTrigger::VisitorStarted | AutomationTrigger::VisitorOpened)
+            && context.due_ms(AutomationTrigger::VisitorStarted, 0).is_some()
+            && self.conditions.iter().any(|one| one.fact == "label")
+    }
+
+    /// Whether a text reveals nothing that the sender may not know.
+    fn is_disclosed(&self, context: &RuleContext) -> bool {
+        context.matches_disclosed(&self.conditions)
+            && (!self.needs_earlier_labels(context)
+                || context.matches_with_labels(&self.conditions, &context.disclosed_labels))
     }
 
     /// A rule with a condition on business hours never fits a context without them.
@@ -81,7 +101,9 @@ impl Rule {
 
     fn fills_soon(&self, variable: &str, context: &RuleContext, now_ms: u64) -> bool {
         let has_variable = |action: &RuleAction| match action {
-            RuleAction::Say(text) | RuleAction::Note(text) => text.contains(variable),
+            RuleAction::Say(text) | RuleAction::Note(text) => {
+                variables::names(text).any(|name| name.starts_with(variable))
+            }
             _ => false,
         };
         self.actions.iter().any(has_variable) && self.is_due_soon(context, now_ms)
@@ -105,11 +127,13 @@ impl Rule {
             Some(RuleAction::Label { label, on })
         };
         let actions = self.actions.iter().filter_map(|action| match action {
-            RuleAction::Say(_) if !context.matches_disclosed(&self.conditions) => {
-                Some(RuleAction::Note(UNDISCLOSED_TEXT.to_owned()))
-            }
+            RuleAction::Say(_) if !self.is_disclosed(context) => Some(RuleAction::Note(UNDISCLOSED_TEXT.to_owned())),
             RuleAction::Say(text) if context.ticket_number.is_none() && requires_number(text) => {
                 Some(RuleAction::Note(UNNUMBERED_TEXT.to_owned()))
+            }
+            // The session reports an empty reply as skipped.
+            RuleAction::Say(text) if !variables::without_fallback(text).all(variables::is_known) => {
+                Some(RuleAction::Say(String::new()))
             }
             RuleAction::Say(text) => {
                 // Anyone can name an unverified address, so its owner gets nothing that the sender wrote.

@@ -20,6 +20,7 @@ use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::Mail;
 use proto::model::desk::{RoutingRequest, SeatState};
 use proto::model::ticket_move::{Continuation, TicketMessage};
+use proto::version::Feature;
 use std::cmp::Reverse;
 
 pub(crate) type Requests = Table<(SiteId, SessionId), Option<RequestRow>>;
@@ -78,7 +79,7 @@ impl Shard {
         }
         let ticket = ctx.desk.change().allocate_ticket();
         let need = ctx.desk.need(routing, session, ctx.work.version);
-        if !ctx.work.has(proto::version::Feature::ReportCorrections) {
+        if !ctx.work.has(Feature::ReportCorrections) {
             ctx.work.tally(Scope::of_team(site, session, need.team), Tally::Opened);
         }
         ctx.work.report_route(session, conversation, routing, need.team);
@@ -276,6 +277,16 @@ impl Shard {
         let mut ctx = self.desk_context(rows, site)?;
         if !ctx.desk.seats.contains_key(&agent) && !ctx.desk.change().make_room() {
             return Ok(());
+        }
+        if ctx.work.has(Feature::DeskDefaults) {
+            // Losing the connection must not make an away agent look present.
+            let is_away = ctx.desk.seats.get(&agent).is_some_and(|seat| seat.state == SeatState::Away);
+            if is_away && state == SeatState::Unreachable {
+                return Ok(());
+            }
+            if state == SeatState::Away {
+                ctx.schedule_owner_check();
+            }
         }
         let now_ms = ctx.work.clock_ms;
         let previous_ms = ctx.desk.change().change_seat(agent, |seat| {

@@ -18,7 +18,7 @@ use proto::testing::mutants::Mutant;
 use proto::version::Feature;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How often the desk checks for absent owners while an agent is online.
+/// How often the desk checks for absent owners while an agent is online or away.
 const CHECK_INTERVAL_S: u32 = 60;
 /// An owner who reconnects within this time keeps even a ticket whose SLA is at risk.
 const GRACE_S: u32 = 180;
@@ -319,6 +319,9 @@ impl Shard {
     /// Runs the periodic check of a site's owners.
     pub(crate) fn check_owners(&mut self, rows: &dyn Rows, site: SiteId) -> Result<(), ApplyError> {
         let mut ctx = self.desk_context(rows, site)?;
+        if ctx.desk.ownership.is_on && ctx.work.has(Feature::DeskDefaults) {
+            ctx.requeue_waiting_chats();
+        }
         if !ctx.desk.ownership.is_on || !ctx.desk.seats.values().any(Seat::is_working) {
             return Ok(());
         }
@@ -358,6 +361,23 @@ impl DeskContext<'_> {
         if is_away && self.work.has(Feature::DeskDefaults) {
             let request = OwnerRequest::RequeueUnansweredChat;
             self.work.mail(Mail::ToOwned { session, conversation, agent, request });
+        }
+    }
+
+    /// Requeues the live chats of absent agents before their visitors have waited for `requeue_ms`.
+    /// The desk polls, so that a chat message does not have to notify it.
+    fn requeue_waiting_chats(&mut self) {
+        let requeue_ms = self.desk.rules.requeue_ms;
+        // The next check would be too late for these visitors.
+        let wait_ms = requeue_ms.saturating_sub(u64::from(CHECK_INTERVAL_S) * 1_000);
+        let request = OwnerRequest::RequeueWaitingChat { since_ms: self.work.clock_ms.saturating_sub(wait_ms) };
+        for (&agent, seat) in &self.desk.seats {
+            if requeue_ms > 0 && seat.is_absent() && seat.used_slots() > 0 {
+                self.work.mail(Mail::ToAllOwned { agent, request });
+            }
+        }
+        if self.desk.seats.values().any(|seat| seat.state == SeatState::Away) {
+            self.schedule_owner_check();
         }
     }
 

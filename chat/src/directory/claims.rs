@@ -110,10 +110,10 @@ impl Shard {
         let is_address = |claim: &&Claim| claim.kind == IdentifierKind::Email;
         let is_readdressed = !claims.iter().filter(is_address).eq(before.iter().filter(is_address));
         let is_relinked = guard.merged_into != known.identifiers.merged_into;
-        let former = recipient(&before, false, &[]).map(|claim| claim.text);
+        let former = recipient(&before, false, &[]);
         let mut mails = Vec::new();
         if is_readdressed {
-            mails.extend(guard.readdress_mail(&report.identifiers, former.as_deref(), &claims));
+            mails.extend(guard.readdress_mail(&report.identifiers, former.as_ref(), &claims));
             // The directory does not know most of the chats from before a sign-in.
             let chats = guard.merged.iter().rev().take(MERGED_READ_MAX).chain(&guard.merged_into);
             mails.extend(chats.filter(|_| !Mutant::RecheckLost.is_on()).map(|chat| Mail::Recheck { session: *chat }));
@@ -125,7 +125,7 @@ impl Shard {
         drop(guard);
         mails.into_iter().for_each(|mail| work.mail(mail));
         if is_readdressed {
-            self.on_address_changed(rows, id, former)?;
+            self.on_address_changed(rows, id, former.map(|claim| claim.text))?;
         } else if is_relinked {
             self.recheck(rows, id)?;
         }
@@ -211,12 +211,25 @@ impl Session {
     }
 
     /// Moves a customer's tickets to the address that the site or a teammate has given them, or back to the sender's.
-    fn readdress_mail(&self, identifiers: &Identifiers, before: Option<&str>, claims: &[Claim]) -> Option<Mail> {
-        let before = before.filter(|_| identifiers.source != Source::Anonymous)?;
+    /// An empty address is none.
+    fn readdress_mail(&self, identifiers: &Identifiers, before: Option<&Claim>, claims: &[Claim]) -> Option<Mail> {
         let is_vouched = |claim: &Claim| matches!(claim.basis, Basis::Agent | Basis::Site { .. } | Basis::Sender(_));
-        let after = recipient(claims, false, &[]).filter(|after| is_vouched(after) && !after.is_address(before))?;
-        let normalized = |address: &str| address.trim_ascii().to_ascii_lowercase();
-        let change = Box::new(AddressChange { before: normalized(before), after: normalized(&after.text) });
+        let current = recipient(claims, false, &[]).filter(|claim| claim.basis.receives_email());
+        let is_kept = current.as_ref().zip(before).is_some_and(|(current, before)| current.is_address(&before.text));
+        let after = current.filter(is_vouched);
+        let is_user = identifiers.source == Source::User;
+        let is_changed = match (before, &after) {
+            (Some(_), Some(_)) if !is_kept => identifiers.source != Source::Anonymous,
+            // Their tickets may have lost an earlier address.
+            (_, Some(_)) => is_user && !before.is_some_and(is_vouched),
+            (_, None) => is_user && !is_kept && before.is_some_and(|before| before.basis.receives_email()),
+        };
+        if !is_changed {
+            return None;
+        }
+        let normalized =
+            |claim: Option<&Claim>| claim.map(|claim| claim.text.trim_ascii().to_ascii_lowercase()).unwrap_or_default();
+        let change = Box::new(AddressChange { before: normalized(before), after: normalized(after.as_ref()) });
         Some(Mail::Readdress { site: self.site, session: self.id, change, next: SessionId(0) })
     }
 }

@@ -208,15 +208,22 @@ impl Editor<'_> {
         Ok(())
     }
 
-    /// Links a session to a user. Those who only match the session stay matches, even if one of them was its root.
+    /// Links a session to a user. Those who only match either of them stay matches, even if one of them was the root.
+    /// A sign-in can arrive before the user's own report. Until then, the user has no ID here, and may be below a match.
     fn pass_staff_link(&mut self, session: SessionId, user: SessionId) -> Result<(), ApplyError> {
-        let tree = self.read().tree(session)?;
-        if differ_in(&tree, &self.read().tree(user)?, IdentifierKind::User) {
+        let mut members = self.read().tree(session)?;
+        let ids = trusted(&members, IdentifierKind::User);
+        let is_same_user = self.read().node(user)?.identifiers.list.iter().any(|one| ids.contains(&one.hash));
+        let root = self.read().root(user)?;
+        if (!ids.is_empty() && !is_same_user) || self.read().is_sealed(root)? {
             return Ok(());
         }
-        self.unmatch(&tree)?;
+        if root != user && root != members[0].session {
+            members.extend(self.read().subtree(root)?);
+        }
+        self.unmatch(&members)?;
         self.link(session, user)?;
-        self.rematch(&tree)
+        self.rematch(&members)
     }
 
     /// Stores a session's identifiers, and adjusts its links. `known` is its node.
@@ -241,9 +248,8 @@ impl Editor<'_> {
         if is_detached {
             self.detach(session)?;
         }
-        if let Some((parent, LinkKind::Staff)) = former_parent.filter(|_| self.has_claims) {
-            self.pass_staff_link(parent, session)?;
-        } else if let Some((parent, kind)) = former_parent {
+        let staff_link = former_parent.filter(|(_, kind)| self.has_claims && *kind == LinkKind::Staff);
+        if let Some((parent, kind)) = former_parent.filter(|_| staff_link.is_none()) {
             let (lower, upper) = (self.read().tree(parent)?, self.read().tree(session)?);
             self.join(&lower, &upper, kind)?;
         }
@@ -256,6 +262,10 @@ impl Editor<'_> {
         match is_corrected || (is_detached && self.has_claims) {
             true => self.rematch(&tree)?,
             false => self.find_matches(session, &[])?,
+        }
+        // This follows the rematch, so that a match that has just ended does not count as another user ID.
+        if let Some((parent, _)) = staff_link {
+            self.pass_staff_link(parent, session)?;
         }
         self.pass_on_addresses(session)?;
         // A restore discards mail, and then has every session report again.

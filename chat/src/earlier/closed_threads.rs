@@ -4,11 +4,21 @@
 use crate::session::channels::audience::is_on;
 use crate::session::tickets::ticket_state::TicketState;
 use proto::model::thread::EmailHeaders;
+use proto::model::ticket_move::AddressChange;
 use std::collections::BTreeSet;
 
 /// Whether a received email makes its author and recipients participants.
 pub(crate) fn may_add(email: &EmailHeaders, is_first: bool) -> bool {
     email.is_verified() || is_first
+}
+
+/// Gives an unsent reply the user's new address, unless it is already on it.
+pub(crate) fn readdress(email: &mut EmailHeaders, change: &AddressChange) {
+    if email.addresses().all(|one| one.address != change.after) {
+        for one in email.to.iter_mut().chain(&mut email.cc).filter(|one| one.address == change.before) {
+            one.address.clone_from(&change.after);
+        }
+    }
 }
 
 /// The Cc of later replies to the customer, among the `allowed` addresses. `None`: it stays as it is.

@@ -4,6 +4,7 @@
 use crate::apply::Shard;
 use crate::limits::LEASE_MS;
 use crate::outcome::ApplyError;
+use crate::session::automatic::is_from_api_key;
 use crate::session::channels::outgoing::RETENTION_MS;
 use crate::session::identity::merge::EMAIL;
 use crate::session::{self, Session};
@@ -55,14 +56,17 @@ impl Shard {
         Ok(())
     }
 
-    /// Queues the events from the seq `first` on, unless a converted email has them.
+    /// Queues the events from the seq `first` on, unless a converted email has them. Format 6 emailed no API key's
+    /// message, and logged its progress past them only rarely.
     fn queue_unscanned(&mut self, rows: &dyn Rows, id: SessionId, first: u64) -> Result<(), ApplyError> {
         let work = &mut self.work;
         let Some(session) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(()) };
         let queued = work.email_queues.emails(id).iter().filter(|email| email.is_about_replies());
         let first = queued.map(|email| email.seqs.1 + 1).fold(first, u64::max);
         for seq in first..=session.log.head() {
-            if let Some(event) = session.log.find_unarchived(rows, id, seq)? {
+            if let Some(event) = session.log.find_unarchived(rows, id, seq)?
+                && !is_from_api_key(&event.body)
+            {
                 session.queue_event(work, &event);
             }
         }

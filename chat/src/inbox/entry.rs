@@ -1,6 +1,7 @@
 //! Adds a conversation's mailbox, and whether it waits for the customer, to its index row.
 //! Invariant: a row from before version 6 gives the same entry, because the rest is read from its session.
 
+use super::site_rows::CountKey;
 use crate::earlier::OldFeature;
 use crate::outcome::ApplyError;
 use crate::session::Session;
@@ -55,6 +56,15 @@ impl StoredEntry {
 }
 
 impl InboxEntry {
+    pub(super) fn count_key(&self) -> CountKey<'_> {
+        (self.row.standing as u8, self.row.agent, self.row.team, self.row.channel, self.mailbox.as_deref())
+    }
+
+    /// False if no reply can be due, which saves reading the conversation's counters.
+    pub(super) fn may_be_due(&self) -> bool {
+        self.row.waiting_since_ms > 0 || self.row.standing == Standing::Snoozed
+    }
+
     pub(super) fn encode_for(&self, version: u16) -> Vec<u8> {
         if OldFeature::Mailboxes.is_in(version) && needs_entry(&self.row) {
             codec::encode(self)

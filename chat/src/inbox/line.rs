@@ -15,6 +15,7 @@ use proto::client::InboxLine;
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{DetailName, Event, EventBody, Party};
 use proto::model::action::{Act, Whose};
+use proto::model::ticket::SPAM;
 use proto::peer::search::{SaidBy, Standing};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -64,6 +65,7 @@ impl EarlierMessages {
             line.by = last.said_by();
             line.author = last.author();
             line.text = last.text;
+            line.message_ms = Some(last.at_ms);
         }
     }
 }
@@ -81,6 +83,15 @@ impl Shard {
             Ok(ListDetails { mailbox, resolved_by, received_ms: late_email_ms(&events) })
         };
         Ok(self.with_session(rows, id, details)?.transpose()?.unwrap_or_default())
+    }
+
+    /// Whether reports would count the session's close as a resolution: it is not spam, merged or a side conversation.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn counts_as_resolved(&self, rows: &dyn Rows, id: SessionId) -> Result<bool, ApplyError> {
+        let counts =
+            |session: &Session| !session.has_status(SPAM) && !session.is_side() && session.merge_target().is_none();
+        Ok(self.with_session(rows, id, counts)? == Some(true))
     }
 
     /// Returns a conversation's summary for lists, or `None` if the session is not in any list.
@@ -150,8 +161,8 @@ fn line(
     session: &Session,
     row: InboxRow,
 ) -> Result<InboxLine, ApplyError> {
-    let needs_agent = needs_agent(row.standing);
-    let last = LastMessage::of(rows, id, session, needs_agent)?;
+    let last = LastMessage::of(rows, id, session, needs_agent(row.standing))?;
+    let unread = last.unread_or_marked(session);
     Ok(InboxLine {
         session: id,
         visitor: session.visitor,
@@ -170,13 +181,20 @@ fn line(
         text: last.text,
         at_ms: row.last_ms,
         waits_since_ms: (row.waiting_since_ms > 0).then_some(row.waiting_since_ms),
-        unread: last.unread.max(u64::from(needs_agent && session.is_marked_unread())),
+        unread,
         score: session.rating.map(|rating| rating.score),
         comment: last.comment,
         snoozed_until_ms: session.open.and_then(|open| open.snoozed).map(|snoozed| snoozed.until_ms),
         sla: session.open.and_then(|_| session.sla_clock(work)),
         left_ms: session.open.and(session.stats.departure()).map(|mark| mark.left_ms),
+        message_ms: last.from.map(|_| last.at_ms),
     })
+}
+
+/// Whether the summary of a session, as it is stored, has unread messages.
+pub(super) fn is_stored_unread(rows: &dyn Rows, id: SessionId, standing: Standing) -> Result<bool, ApplyError> {
+    let Some(session) = Session::load(rows, id)? else { return Ok(false) };
+    Ok(LastMessage::of(rows, id, &session, needs_agent(standing))?.unread_or_marked(&session) > 0)
 }
 
 fn needs_agent(standing: Standing) -> bool {
@@ -280,6 +298,10 @@ impl LastMessage {
             }
         }
         Ok(found)
+    }
+
+    fn unread_or_marked(&self, session: &Session) -> u64 {
+        self.unread.max(u64::from(self.needs_agent && session.is_marked_unread()))
     }
 
     fn is_incomplete(&self) -> bool {

@@ -1,5 +1,5 @@
 //! Lists a site's conversations. The lists are served from an index that holds every field that filters need, so their
-//! cost does not grow with the number of closed conversations.
+//! cost does not grow with the number of closed conversations. Open ones are kept grouped and sorted.
 //! Invariant: a page equals the result of scanning every session.
 
 pub(crate) mod entry;
@@ -8,6 +8,7 @@ pub(crate) mod index;
 /// Builds the summary that a list shows for a conversation.
 pub(crate) mod line;
 pub(crate) mod open_rows;
+mod site_rows;
 mod sla;
 pub(crate) mod summaries;
 mod summary;
@@ -21,13 +22,14 @@ use crate::state::rows::{InboxRow, Rows, StatsRow};
 use crate::text::{folded_without_separators, is_same};
 use entry::InboxEntry;
 use open_rows::OpenRows;
+use proto::client::SlaClock;
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
 use proto::model::desk::Channel;
 use proto::model::sla::SiteSla;
 use proto::peer::search::Standing;
+use site_rows::{CountKey, OpenRow, SiteRows};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
-use std::sync::OnceLock;
 use summaries::Scanner;
 
 /// Selects conversations. A filter that is empty or `None` matches everything.
@@ -143,6 +145,15 @@ impl InboxFilter {
         !self.contacts && (self.standings.is_empty() || has_open)
     }
 
+    /// Whether it matches all or none of the conversations in each group of open ones.
+    fn selects_groups(&self) -> bool {
+        self.label.is_none()
+            && self.rating.is_none()
+            && self.from_ms.is_none()
+            && self.to_ms.is_none()
+            && self.search_terms.is_empty()
+    }
+
     fn matches_visitor(&self, search_text: &str) -> bool {
         has_terms(search_text, &self.search_terms)
     }
@@ -176,6 +187,14 @@ impl InboxOrder {
         }
     }
 
+    /// The position of an open conversation whose next reply may have deadlines.
+    fn position_with(self, clock: Option<SlaClock>, session: SessionId, row: &InboxRow) -> InboxPosition {
+        match clock.filter(|_| self == InboxOrder::Due) {
+            Some(clock) => InboxPosition { group: 0, ms: clock.due_ms, session },
+            None => self.position(session, row),
+        }
+    }
+
     /// The position of a conversation without a due time.
     fn position(self, session: SessionId, row: &InboxRow) -> InboxPosition {
         if self != InboxOrder::Activity && row.waiting_since_ms > 0 {
@@ -206,7 +225,7 @@ struct OpenConversation<'a> {
     session: SessionId,
     entry: &'a InboxEntry,
     /// `None` if the session has changed in memory.
-    cached_stats: Option<&'a OnceLock<StatsRow>>,
+    stored: Option<&'a OpenRow>,
 }
 
 impl Shard {
@@ -237,17 +256,65 @@ impl InboxReader {
         rows: &dyn Rows,
         visit: &mut dyn FnMut(OpenConversation<'_>) -> Result<(), ApplyError>,
     ) -> Result<(), ApplyError> {
-        let unwritten = &self.conversations;
         let stored = self.stored_open.of_site(rows, self.site)?;
-        for row in stored.iter().filter(|row| !unwritten.contains_key(&row.session)) {
-            visit(OpenConversation { session: row.session, entry: &row.entry, cached_stats: Some(&row.stats) })?;
+        for row in stored.rows.iter().filter(|row| !self.conversations.contains_key(&row.session)) {
+            visit(OpenConversation { session: row.session, entry: &row.entry, stored: Some(row.as_ref()) })?;
         }
-        for (&session, entry) in unwritten {
-            if let Some(entry) = entry.as_ref().filter(|entry| entry.row.standing != Standing::Closed) {
-                visit(OpenConversation { session, entry, cached_stats: None })?;
+        self.unwritten_open().try_for_each(visit)
+    }
+
+    /// The conversations that are not closed, and that have changed in memory.
+    fn unwritten_open(&self) -> impl Iterator<Item = OpenConversation<'_>> {
+        self.conversations.iter().filter_map(|(&session, entry)| {
+            let entry = entry.as_ref().filter(|entry| entry.row.standing != Standing::Closed)?;
+            Some(OpenConversation { session, entry, stored: None })
+        })
+    }
+
+    /// The stored rows whose sessions have changed in memory.
+    fn outdated<'a>(&'a self, stored: &'a SiteRows) -> impl Iterator<Item = &'a OpenRow> {
+        self.conversations.keys().filter_map(move |session| stored.get(*session))
+    }
+
+    /// Returns positions that include the first `limit + 1` open matches after `after`, and the number of all open
+    /// matches.
+    fn open_positions(
+        &self,
+        rows: &dyn Rows,
+        filter: &InboxFilter,
+        order: InboxOrder,
+        after: Option<InboxPosition>,
+        limit: usize,
+    ) -> Result<(Vec<InboxPosition>, usize), ApplyError> {
+        let mut positions = Vec::new();
+        let mut add = |open: OpenConversation<'_>| -> Result<(), ApplyError> {
+            if filter.matches(open.entry) {
+                let clock = if order == InboxOrder::Due { self.clock_of(rows, open)? } else { None };
+                positions.push(order.position_with(clock, open.session, &open.entry.row));
             }
+            Ok(())
+        };
+        if !filter.selects_groups() {
+            self.for_each_open(rows, &mut add)?;
+            let count = positions.len();
+            return Ok((positions, count));
         }
-        Ok(())
+        self.unwritten_open().try_for_each(add)?;
+        let mut count = positions.len();
+        let stored = self.stored_open.of_site(rows, self.site)?;
+        let deadlines = (order == InboxOrder::Due).then(|| stored.deadlines(rows, self.sla.as_ref())).transpose()?;
+        for (at, group) in stored.groups().iter().enumerate().filter(|(_, group)| filter.matches(group.entry())) {
+            let sorted = match &deadlines {
+                Some(deadlines) => deadlines.by_group[at].as_slice(),
+                None => group.positions(order),
+            };
+            let rest = &sorted[sorted.partition_point(|position| Some(*position) <= after)..];
+            let current = rest.iter().filter(|position| !self.conversations.contains_key(&position.session));
+            positions.extend(current.take(limit.saturating_add(1)));
+            count += sorted.len();
+        }
+        count -= self.outdated(&stored).filter(|row| filter.matches(&row.entry)).count();
+        Ok((positions, count))
     }
 
     /// Returns up to `limit` conversations after `after`. Only a limited number of closed conversations is scanned.
@@ -263,17 +330,11 @@ impl InboxReader {
         limit: usize,
     ) -> Result<InboxPage, ApplyError> {
         let unwritten = if filter.contacts { &self.contacts } else { &self.conversations };
-        let mut positions: Vec<InboxPosition> = Vec::new();
-        if filter.includes_open() {
-            self.for_each_open(rows, &mut |open| {
-                if filter.matches(open.entry) {
-                    let due = if order == InboxOrder::Due { self.due_position(rows, open)? } else { None };
-                    positions.push(due.unwrap_or_else(|| order.position(open.session, &open.entry.row)));
-                }
-                Ok(())
-            })?;
-        }
-        let open = positions.len() as u64;
+        let (mut positions, open) = if filter.includes_open() {
+            self.open_positions(rows, filter, order, after, limit)?
+        } else {
+            (Vec::new(), 0)
+        };
         let mut stopped = None;
         if filter.includes(Standing::Closed) {
             let closed = unwritten.iter().filter_map(|(session, entry)| Some((*session, entry.as_ref()?)));
@@ -284,10 +345,33 @@ impl InboxReader {
         positions.retain(|position| after.is_none_or(|after| *position > after));
         // Drop everything after the row where the scan stopped, because the list would have gaps there.
         positions.retain(|position| stopped.is_none_or(|stopped| *position <= stopped));
+        if positions.len() > limit {
+            positions.select_nth_unstable(limit);
+            positions.truncate(limit + 1);
+        }
         positions.sort_unstable();
         let next = if positions.len() > limit { positions.get(limit.saturating_sub(1)).copied() } else { stopped };
         positions.truncate(limit);
-        Ok(InboxPage { positions, next, open })
+        Ok(InboxPage { positions, next, open: open as u64 })
+    }
+
+    /// Counts the stored open matches that have unread messages. It also returns the matches that have changed in
+    /// memory, for which the caller must read [`Shard::inbox_summary`].
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn stored_unread(&self, rows: &dyn Rows, filter: &InboxFilter) -> Result<(u64, Vec<SessionId>), ApplyError> {
+        let mut count = 0;
+        let mut changed = Vec::new();
+        self.for_each_open(rows, &mut |open| {
+            if filter.matches(open.entry) {
+                match open.stored {
+                    Some(stored) => count += u64::from(stored.is_unread(rows)?),
+                    None => changed.push(open.session),
+                }
+            }
+            Ok(())
+        })?;
+        Ok((count, changed))
     }
 
     /// A site's open conversations, each with the time of its last change, in milliseconds since 1970.
@@ -306,20 +390,25 @@ impl InboxReader {
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn counts(&self, rows: &dyn Rows) -> Result<Vec<InboxCount>, ApplyError> {
-        let mut counts = BTreeMap::new();
-        self.for_each_open(rows, &mut |OpenConversation { entry, .. }| {
+        let stored = self.stored_open.of_site(rows, self.site)?;
+        let groups = stored.groups().iter().map(|group| (group.entry(), group.rows.len() as i64));
+        let added = self.unwritten_open().map(|open| (open.entry, 1));
+        let removed = self.outdated(&stored).map(|row| (&row.entry, -1));
+        let mut counts: BTreeMap<CountKey<'_>, InboxCount> = BTreeMap::new();
+        for (entry, change) in groups.chain(added).chain(removed) {
             let InboxRow { standing, agent, team, channel, .. } = entry.row;
             let zero = || {
                 let mailbox = entry.mailbox.clone();
                 InboxCount { standing, agent, team, channel, mailbox, count: 0, waiting_for_customer: 0 }
             };
-            let key = (standing as u8, agent, team, channel, entry.mailbox.clone());
-            let counted = counts.entry(key).or_insert_with(zero);
-            counted.count += 1;
-            counted.waiting_for_customer += u64::from(entry.is_waiting_for_customer);
-            Ok(())
-        })?;
-        Ok(counts.into_values().collect())
+            let counted = counts.entry(entry.count_key()).or_insert_with(zero);
+            counted.count = counted.count.saturating_add_signed(change);
+            if entry.is_waiting_for_customer {
+                counted.waiting_for_customer = counted.waiting_for_customer.saturating_add_signed(change);
+            }
+        }
+        let counts: Vec<InboxCount> = counts.into_values().filter(|counted| counted.count > 0).collect();
+        Ok(counts)
     }
 
     /// Adds closed conversations after `after` until it has found one more than `limit`. Returns where the scan

@@ -3,10 +3,11 @@
 //! Invariant: the shard renews the cache when a checkpoint begins and when it ends. A cached row can therefore be
 //! stale only if its session has changed in memory, and readers use the in-memory state for those sessions.
 
-use super::entry::{InboxEntry, StoredEntry};
+use super::entry::StoredEntry;
+use super::site_rows::{OpenRow, SiteRows};
 use crate::outcome::ApplyError;
 use crate::state::keys;
-use crate::state::rows::{self, Rows, StatsRow};
+use crate::state::rows::{self, Rows};
 use proto::ids::{SessionId, SiteId};
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
@@ -16,21 +17,12 @@ const SLOTS: usize = 8;
 /// The maximum number of rows in a slot. A site with more open conversations in one shard is not cached.
 const ROWS_MAX: usize = 20_000;
 
-pub(super) struct OpenRow {
-    pub session: SessionId,
-    pub entry: InboxEntry,
-    /// Set by the first reader that needs the conversation's deadline.
-    pub stats: OnceLock<StatsRow>,
-}
-
-type SiteRows = Arc<[Arc<OpenRow>]>;
-
 #[derive(Clone, Default)]
 pub(crate) struct OpenRows(Arc<[Slot; SLOTS]>);
 
 #[derive(Default)]
 struct Slot {
-    current: OnceLock<(SiteId, SiteRows)>,
+    current: OnceLock<(SiteId, Arc<SiteRows>)>,
     previous: Option<Previous>,
 }
 
@@ -38,7 +30,7 @@ struct Slot {
 #[derive(Clone)]
 struct Previous {
     site: SiteId,
-    rows: SiteRows,
+    stored: Arc<SiteRows>,
     /// The sessions whose rows those checkpoints may have changed.
     written: BTreeSet<SessionId>,
     /// Whether the rows were read since the last eviction.
@@ -55,7 +47,7 @@ impl OpenRows {
             }
         }
         // With that many changes, one scan is faster than reading each row.
-        OpenRows::of(slots.map(|slot| slot.filter(|previous| previous.written.len() <= previous.rows.len() / 2)))
+        OpenRows::of(slots.map(|slot| slot.filter(|previous| previous.written.len() <= previous.stored.rows.len() / 2)))
     }
 
     /// Returns the cache without the sites that nobody has read since the last call.
@@ -68,8 +60,8 @@ impl OpenRows {
         OpenRows(Arc::new(slots.map(|previous| Slot { current: OnceLock::new(), previous })))
     }
 
-    /// Returns a site's stored rows, in no particular order.
-    pub(super) fn of_site(&self, rows: &dyn Rows, site: SiteId) -> Result<SiteRows, ApplyError> {
+    /// Returns a site's stored rows.
+    pub(super) fn of_site(&self, rows: &dyn Rows, site: SiteId) -> Result<Arc<SiteRows>, ApplyError> {
         let slot = &self.0[slot_of(site)];
         if let Some((_, cached)) = slot.current.get().filter(|(owner, _)| *owner == site) {
             return Ok(Arc::clone(cached));
@@ -78,7 +70,7 @@ impl OpenRows {
             Some(previous) => previous.updated(rows)?,
             None => scan(rows, site)?,
         };
-        if (1..=ROWS_MAX).contains(&found.len()) {
+        if (1..=ROWS_MAX).contains(&found.rows.len()) {
             // Another reader may have taken the slot.
             let _ = slot.current.set((site, Arc::clone(&found)));
         }
@@ -89,28 +81,30 @@ impl OpenRows {
 impl Slot {
     fn latest(&self) -> Option<Previous> {
         let Some((site, rows)) = self.current.get() else { return self.previous.clone() };
-        Some(Previous { site: *site, rows: Arc::clone(rows), written: BTreeSet::new(), is_used: true })
+        Some(Previous { site: *site, stored: Arc::clone(rows), written: BTreeSet::new(), is_used: true })
     }
 }
 
 impl Previous {
-    fn updated(&self, rows: &dyn Rows) -> Result<SiteRows, ApplyError> {
+    fn updated(&self, rows: &dyn Rows) -> Result<Arc<SiteRows>, ApplyError> {
         if self.written.is_empty() {
-            return Ok(Arc::clone(&self.rows));
+            return Ok(Arc::clone(&self.stored));
         }
-        let mut found: Vec<_> = self.rows.iter().filter(|row| !self.written.contains(&row.session)).cloned().collect();
+        let mut found: Vec<_> =
+            self.stored.rows.iter().filter(|row| !self.written.contains(&row.session)).cloned().collect();
         for &session in &self.written {
             if let Some(bytes) = rows.get(&keys::inbox_open(self.site, session))? {
                 found.push(OpenRow::complete(rows, session, StoredEntry::decode(&bytes)?)?);
             }
         }
-        Ok(found.into())
+        Ok(SiteRows::new(found))
     }
 }
 
 impl OpenRow {
     fn complete(rows: &dyn Rows, session: SessionId, stored: StoredEntry) -> Result<Arc<OpenRow>, ApplyError> {
-        Ok(Arc::new(OpenRow { session, entry: stored.complete(rows, session)?, stats: OnceLock::new() }))
+        let entry = stored.complete(rows, session)?;
+        Ok(Arc::new(OpenRow { session, entry, stats: OnceLock::new(), unread: OnceLock::new() }))
     }
 }
 
@@ -118,7 +112,7 @@ fn slot_of(site: SiteId) -> usize {
     site.0 as usize % SLOTS
 }
 
-fn scan(rows: &dyn Rows, site: SiteId) -> Result<SiteRows, ApplyError> {
+fn scan(rows: &dyn Rows, site: SiteId) -> Result<Arc<SiteRows>, ApplyError> {
     let mut found = Vec::new();
     let mut failure = None;
     rows.scan(&keys::inbox_open_all(site), None, false, &mut |key, value| {
@@ -132,5 +126,6 @@ fn scan(rows: &dyn Rows, site: SiteId) -> Result<SiteRows, ApplyError> {
     if let Some(error) = failure {
         return Err(error);
     }
-    found.into_iter().map(|(session, stored)| OpenRow::complete(rows, session, stored)).collect()
+    let complete = found.into_iter().map(|(session, stored)| OpenRow::complete(rows, session, stored));
+    Ok(SiteRows::new(complete.collect::<Result<_, _>>()?))
 }

@@ -9,7 +9,6 @@ use crate::state::rows::{InboxRow, Rows, StatsRow};
 use proto::client::{SlaClock, SlaCounts, SlaState, SlaTarget};
 use proto::ids::SessionId;
 use proto::peer::search::Standing;
-use std::sync::OnceLock;
 
 impl InboxReader {
     /// Returns the conversations of a site that are in this SLA state at `now_ms`.
@@ -19,13 +18,15 @@ impl InboxReader {
         sla: (SlaState, u64),
     ) -> Result<Vec<(SessionId, InboxEntry, SlaClock)>, ApplyError> {
         let mut found = Vec::new();
-        self.for_each_late(rows, sla, &mut |open, clock| found.push((open.session, open.entry.clone(), clock)))?;
+        let all = InboxFilter::all(self.site);
+        self.for_each_late(rows, &all, sla, &mut |open, clock| found.push((open.session, open.entry.clone(), clock)))?;
         Ok(found)
     }
 
     fn for_each_late(
         &self,
         rows: &dyn Rows,
+        filter: &InboxFilter,
         (state, now_ms): (SlaState, u64),
         visit: &mut dyn FnMut(OpenConversation<'_>, SlaClock),
     ) -> Result<(), ApplyError> {
@@ -40,7 +41,8 @@ impl InboxReader {
             }),
         };
         self.for_each_open(rows, &mut |open| {
-            if may_be_late(&open.entry.row)
+            if filter.matches(open.entry)
+                && may_be_late(&open.entry.row)
                 && let Some(clock) = self.clock_of(rows, open)?.filter(is_late)
             {
                 visit(open, clock);
@@ -49,27 +51,14 @@ impl InboxReader {
         })
     }
 
-    /// The position of an open conversation in [`InboxOrder::Due`], or `None` if no reply is due.
-    pub(super) fn due_position(
-        &self,
-        rows: &dyn Rows,
-        open: OpenConversation<'_>,
-    ) -> Result<Option<InboxPosition>, ApplyError> {
-        let row = &open.entry.row;
-        if row.waiting_since_ms == 0 && row.standing != Standing::Snoozed {
-            return Ok(None);
+    /// The deadlines of an open conversation, or `None` if no reply is due.
+    pub(super) fn clock_of(&self, rows: &dyn Rows, open: OpenConversation<'_>) -> Result<Option<SlaClock>, ApplyError> {
+        if let Some(stored) = open.stored {
+            return stored.clock(rows, self.sla.as_ref());
         }
-        Ok(self.clock_of(rows, open)?.map(|clock| InboxPosition { group: 0, ms: clock.due_ms, session: open.session }))
-    }
-
-    fn clock_of(&self, rows: &dyn Rows, open: OpenConversation<'_>) -> Result<Option<SlaClock>, ApplyError> {
-        let Some(schedule) = self.sla.as_ref() else { return Ok(None) };
-        let clock = |stats: &StatsRow| stats.sla_clock(schedule, open.entry.row.team, open.entry.row.channel);
-        if let Some(stats) = open.cached_stats.and_then(OnceLock::get) {
-            return Ok(clock(stats));
-        }
+        let Some(schedule) = self.sla.as_ref().filter(|_| open.entry.may_be_due()) else { return Ok(None) };
         let (stats, _) = self.stats_of(rows, open.session)?;
-        Ok(clock(open.cached_stats.map_or(&stats, |cached| cached.get_or_init(|| stats))))
+        Ok(stats.sla_clock(schedule, open.entry.row.team, open.entry.row.channel))
     }
 
     /// The counters of a session. Only for a site with an SLA.
@@ -92,13 +81,8 @@ impl InboxReader {
     ) -> Result<InboxPage, ApplyError> {
         let mut positions: Vec<InboxPosition> = Vec::new();
         if filter.includes_open() {
-            self.for_each_late(rows, sla, &mut |OpenConversation { session, entry, .. }, clock| {
-                if filter.matches(entry) {
-                    positions.push(match order {
-                        InboxOrder::Due => InboxPosition { group: 0, ms: clock.due_ms, session },
-                        _ => order.position(session, &entry.row),
-                    });
-                }
+            self.for_each_late(rows, filter, sla, &mut |OpenConversation { session, entry, .. }, clock| {
+                positions.push(order.position_with(Some(clock), session, &entry.row));
             })?;
         }
         let open = positions.len() as u64;
@@ -113,11 +97,20 @@ impl InboxReader {
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn sla_counts(&self, rows: &dyn Rows, now_ms: u64) -> Result<SlaCounts, ApplyError> {
-        let mut counts = SlaCounts::default();
-        self.for_each_late(rows, (SlaState::AtRisk, now_ms), &mut |_, clock| {
-            counts.at_risk += 1;
-            counts.breached += u64::from(clock.is_in(SlaState::Breached, now_ms));
-        })?;
+        let Some(sla) = self.sla.as_ref() else { return Ok(SlaCounts::default()) };
+        let is_in = |clock: Option<SlaClock>, state| u64::from(clock.is_some_and(|clock| clock.is_in(state, now_ms)));
+        let stored = self.stored_open.of_site(rows, self.site)?;
+        let mut counts = stored.deadlines(rows, Some(sla))?.counts(now_ms);
+        for row in self.outdated(&stored) {
+            let clock = row.clock(rows, Some(sla))?;
+            counts.at_risk -= is_in(clock, SlaState::AtRisk);
+            counts.breached -= is_in(clock, SlaState::Breached);
+        }
+        for open in self.unwritten_open() {
+            let clock = self.clock_of(rows, open)?;
+            counts.at_risk += is_in(clock, SlaState::AtRisk);
+            counts.breached += is_in(clock, SlaState::Breached);
+        }
         Ok(counts)
     }
 }

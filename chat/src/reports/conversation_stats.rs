@@ -376,8 +376,15 @@ impl Session {
         work.tally(scope, if is_new { Tally::Opened } else { Tally::Reopened });
     }
 
-    /// Counts the close of the open conversation. `assignee` is its agent.
-    pub(crate) fn count_closed(&mut self, work: &mut Work, open: &OpenRow, assignee: Option<AgentId>) {
+    /// Counts the close of the open conversation. `assignee` is its agent. An erasure neither resolves nor abandons
+    /// a conversation, but a reply that was already overdue stays a breach.
+    pub(crate) fn count_closed(
+        &mut self,
+        work: &mut Work,
+        open: &OpenRow,
+        assignee: Option<AgentId>,
+        is_erasure: bool,
+    ) {
         let (now_ms, is_abandoned) = (work.clock_ms, assignee.is_none() && open.part == 0);
         if self.has_status(SPAM) {
             // Spam is neither resolved, abandoned nor late. Without its counters, reopening it is never an undo.
@@ -388,15 +395,18 @@ impl Session {
             self.stats.reset(is_abandoned);
             return self.stats.keep_totals(totals);
         }
-        self.count_closed_for_variants(work, assignee.is_some());
-        for (scope, tally) in self.close_tallies(work, now_ms, assignee, is_abandoned) {
-            work.tally(scope, tally);
+        let is_counted = !(is_erasure && work.has(Feature::ReportCorrections));
+        if is_counted {
+            self.count_closed_for_variants(work, assignee.is_some());
+            for (scope, tally) in self.close_tallies(work, now_ms, assignee, is_abandoned) {
+                work.tally(scope, tally);
+            }
         }
         if let Some(clock) = self.sla_clock(work).filter(|clock| clock.due_ms < now_ms) {
             let scope = self.sla_scope(self.agent_at(clock.due_ms, assignee));
             work.tally_at(scope, clock.due_ms, Tally::SlaBreached(clock.target));
         }
-        if !work.has(OldFeature::UndoneCloses) || self.stats.row.opened_ms == 0 {
+        if !is_counted || !work.has(OldFeature::UndoneCloses) || self.stats.row.opened_ms == 0 {
             self.stats.reset(is_abandoned);
         }
     }
@@ -424,7 +434,8 @@ impl Session {
             row.first_response_ms.map(Tally::FirstResponse),
         ];
         let scope = self.scope(assignee);
-        let own_ms = self.stats.tenure().map_or(lasted_ms, |tenure| tenure.held_ms(closed_ms));
+        let tenure = self.stats.tenure().filter(|_| !work.has(Feature::ReportCorrections));
+        let own_ms = tenure.map_or(lasted_ms, |tenure| tenure.held_ms(closed_ms));
         let mut tallies = Vec::new();
         for tally in common.into_iter().flatten() {
             match tally {

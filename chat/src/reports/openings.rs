@@ -45,8 +45,8 @@ impl Session {
         work.mail(Mail::RequestAssignment { site: self.site, session: self.id, conversation, request });
     }
 
-    /// Moves the opening of the last conversation to the team that the desk chose.
-    pub(super) fn count_routed(&self, work: &mut Work, team: TeamId) {
+    /// Moves the opening of the last conversation to the team that the desk chose, or that it is transferred to.
+    pub(crate) fn count_routed(&self, work: &mut Work, team: TeamId) {
         if work.has(Feature::ReportCorrections) {
             let key = (self.site, Reverse(self.stats.row().opened_ms), self.id);
             work.tallies.corrections.push(OpeningCorrection { key, team: Some(team) });

@@ -9,6 +9,7 @@ use crate::session::Session;
 use crate::state::rows::StatsRow;
 use bincode::{Decode, Encode};
 use proto::ids::{AgentId, TeamId};
+use proto::version::Feature;
 
 /// A conversation's counters just before its wait ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -24,12 +25,13 @@ pub(crate) struct Response {
 }
 
 impl Response {
-    fn durations(&self, scope: Scope) -> impl Iterator<Item = (Scope, Tally)> {
+    fn durations(&self, scope: Scope, version: u16) -> impl Iterator<Item = (Scope, Tally)> {
+        let tenure = self.tenure.filter(|_| !Feature::ReportCorrections.is_in(version));
         let first: fn(u64) -> Tally = Tally::FirstResponse;
         let waits = [(first, self.stats.first_ms), (Tally::Response, self.stats.unanswered_since_ms)];
         waits.into_iter().filter(|(_, from_ms)| *from_ms > 0 && self.is_answered).flat_map(move |(tally, from_ms)| {
             let ms = self.at_ms - from_ms;
-            scope.split(tally, ms, self.tenure.map_or(ms, |tenure| tenure.response_ms(from_ms, self.at_ms)))
+            scope.split(tally, ms, tenure.map_or(ms, |tenure| tenure.response_ms(from_ms, self.at_ms)))
         })
     }
 
@@ -53,7 +55,7 @@ impl Session {
         let response = self.end_wait(work, agent, true);
         let mut scope = self.scope(agent);
         scope.team = response.stats.team.filter(|_| scope.whole_site);
-        for (scope, tally) in response.durations(scope) {
+        for (scope, tally) in response.durations(scope, work.version) {
             work.tally(scope, tally);
         }
         let stats = self.stats.change();
@@ -74,7 +76,7 @@ impl Session {
     pub(crate) fn uncount_response(&mut self, work: &mut Work, response: &Response) {
         let mut scope = self.scope(response.agent);
         scope.team = response.stats.team.filter(|_| scope.whole_site);
-        for (scope, tally) in response.durations(scope) {
+        for (scope, tally) in response.durations(scope, work.version) {
             work.untally_at(scope, response.at_ms, tally);
         }
         if let Some((scope, at_ms, tally)) = response.sla_result(self) {

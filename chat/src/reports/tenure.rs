@@ -1,5 +1,6 @@
 //! Tracks when a conversation was its agent's responsibility: while it was assigned to them, or snoozed by them.
-//! Invariant: an agent's figures include no time with a bot, in the queue or with another agent.
+//! Invariant: a breach counts for the agent who had the conversation when it was due. In versions 5 and 6, an agent's
+//! durations also include only their own time.
 
 use crate::outcome::ApplyError;
 use crate::reports::reopened::{EarlierTotals, ReopenedStatsRow};

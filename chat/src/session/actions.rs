@@ -22,6 +22,7 @@ use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{DetailName, Event, EventBody, Mail, Party};
 use proto::model::action::{Act, Whose};
 use proto::model::thread::{EmailHeaders, HeadersEvent};
+use proto::version::Feature;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -205,6 +206,11 @@ impl Session {
             (Party::Agent(agent), Some(open)) if open.agent == Some(agent) => {
                 (!is_valid_time).then_some(Rejection::ActInvalid)
             }
+            (Party::Agent(agent), Some(open))
+                if Feature::DeskDefaults.is_in(author.version) && open.current_or_snoozing_agent() == Some(agent) =>
+            {
+                (!is_valid_time).then_some(Rejection::ActInvalid)
+            }
             // A plugin or an API key snoozes the conversation for its agent.
             (Party::System, Some(open)) if OldFeature::SystemSnooze.is_in(author.version) && open.agent.is_some() => {
                 self.check_site(author).or((!is_valid_time).then_some(Rejection::ActInvalid))
@@ -327,7 +333,10 @@ impl Session {
                 self.withdraw_answer(work, timers, seq, None);
                 return self.recall(rows, id, seq, work.version);
             }
-            Act::Snooze { until_ms, .. } => self.snooze(id, work, timers, until_ms),
+            Act::Snooze { until_ms, .. } => {
+                self.end_waiting_status();
+                self.snooze(id, work, timers, until_ms);
+            }
             Act::Reopen { conversation } => {
                 if self.open.is_some_and(|open| open.snoozed.is_some()) {
                     self.wake(id, work, timers);

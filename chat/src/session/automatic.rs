@@ -86,6 +86,11 @@ impl AutomaticText {
     }
 }
 
+/// Whether an API key wrote this event. Its message is a reply like an agent's, and not an automatic text.
+pub fn is_from_api_key(body: &EventBody) -> bool {
+    matches!(body.sent_by(), Some((Party::System, device, _)) if device.starts_with(crate::REST_DEVICE))
+}
+
 impl Withheld {
     /// Precedes the reason in the delivery state of a queued text.
     pub const DETAIL_PREFIX: &str = "this automatic message was not sent: ";
@@ -126,6 +131,9 @@ impl Session {
             () if text != AutomaticText::RatingRequest => None,
             () if self.open.is_some() => Some(Withheld::Reopened),
             () if work.has(OldFeature::AutomaticGate) && !self.has_answer() => Some(Withheld::Unanswered),
+            () if self.link.open_thread().is_some_and(|open| !open.teammates.is_empty()) && !self.is_vouched_for() => {
+                Some(Withheld::Unverified)
+            }
             () => ticket
                 .filter(|ticket| ticket.rating_requested == self.conversations)
                 .map(|_| Withheld::AlreadyRequested),
@@ -194,7 +202,12 @@ impl Session {
             }
             _ => false,
         };
-        !self.has_customer_passed() && !self.stats.has_agent_message() && events.iter().any(is_unverified)
+        !self.is_vouched_for() && events.iter().any(is_unverified)
+    }
+
+    /// Whether more than a teammate's email, which may be forged, shows that the customer expects our emails.
+    fn is_vouched_for(&self) -> bool {
+        self.has_customer_passed() || self.stats.has_agent_message()
     }
 
     /// Whether the customer's own newest email is verified. Someone else's email since then does not change that.

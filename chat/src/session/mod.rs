@@ -46,6 +46,9 @@ use proto::peer::search::Standing;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
+/// The reason of the close that precedes an erasure.
+pub const ERASURE_REASON: &str = "erasure";
+
 /// A cached session: its main row, and the parts that are stored in separate rows.
 pub(crate) struct Session {
     pub id: SessionId,
@@ -300,7 +303,7 @@ impl Shard {
         let session = session.change();
         session.unsnooze(id, work, &mut self.timers);
         let (is_with_bot, has_reply) = (session.bot.active().is_some(), session.stats.has_agent_message());
-        session.count_closed(work, &open, assignee);
+        session.count_closed(work, &open, assignee, by == Party::System && reason == ERASURE_REASON);
         let conversation = open.number;
         let event = session.append_close(work, open, by, reason);
         let seq = event.seq;
@@ -405,6 +408,9 @@ impl Shard {
         let (site, conversation) = (session.site, open.number);
         let session = session.change();
         session.count_requeued(work, before);
+        if let Some(team) = team {
+            session.count_routed(work, team);
+        }
         let event = session.log.append(work.clock_ms, EventBody::Queued { by, conversation });
         let part = open.part + 1;
         let named = team.or(open.team);

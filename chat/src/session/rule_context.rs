@@ -20,6 +20,7 @@ use proto::model::customer::SessionDetails;
 use proto::model::desk::Channel;
 use proto::model::ticket::{Priority, SPAM, WAITING};
 use proto::peer::search::Standing;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// How many events are read at a time when scanning backward. The wanted one is usually among the newest.
@@ -53,6 +54,10 @@ pub struct RuleContext {
     pub sender: SessionDetails,
     /// This is only the session, until the runner has read the customer.
     pub customer: KnownCustomer,
+    /// The labels of the customer's earlier conversations. Empty until the runner has read them.
+    pub earlier_labels: BTreeSet<String>,
+    /// Those of them that the sender may learn of.
+    pub disclosed_labels: BTreeSet<String>,
 }
 
 impl RuleContext {
@@ -72,6 +77,11 @@ impl RuleContext {
     }
 
     pub fn matches(&self, conditions: &[RuleCondition]) -> bool {
+        self.matches_with_labels(conditions, &BTreeSet::new())
+    }
+
+    /// Like `matches`, as if the conversation also had these labels.
+    pub(crate) fn matches_with_labels(&self, conditions: &[RuleCondition], labels: &BTreeSet<String>) -> bool {
         // Only a rule that names the state applies to spam, or acts on elapsed time before a snooze has ended.
         let has_state = |state: &str| self.own_facts.iter().any(|(name, value)| *name == "state" && value == state);
         let is_timed =
@@ -80,11 +90,12 @@ impl RuleContext {
         if (has_state("spam") || is_paused) && conditions.iter().all(|one| one.fact != "state" || one.is_negated) {
             return false;
         }
+        let labels: Vec<(&'static str, String)> = labels.iter().map(|label| ("label", wording(label))).collect();
         conditions.iter().all(|one| {
             if !one.is_own() {
                 return one.matches_customer(self.customer.internal.fact(&one.fact));
             }
-            let facts = self.own_facts.iter().filter(|(name, _)| *name == one.fact.as_str());
+            let facts = self.own_facts.iter().chain(&labels).filter(|(name, _)| *name == one.fact.as_str());
             one.matches_own(facts.map(|(_, value)| value.as_str()))
         })
     }
@@ -331,6 +342,8 @@ impl Session {
             run_during_wait: Vec::new(),
             own_facts,
             customer: KnownCustomer::alone(&sender),
+            earlier_labels: BTreeSet::new(),
+            disclosed_labels: BTreeSet::new(),
             sender,
         }
     }

@@ -144,7 +144,12 @@ impl Shard {
     }
 
     /// Like `release`, but it also moves a conversation that is queued or snoozed.
-    fn queue_for_team(&mut self, rows: &dyn Rows, id: SessionId, team: Option<TeamId>) -> Result<Reply, ApplyError> {
+    pub(super) fn queue_for_team(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        team: Option<TeamId>,
+    ) -> Result<Reply, ApplyError> {
         let work = &mut self.work;
         let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
@@ -155,6 +160,9 @@ impl Shard {
         };
         let (session, open) = (guard.change(), OpenRow { team: team.or(open.team), ..open });
         session.open = Some(open);
+        if let Some(team) = team {
+            session.count_routed(work, team);
+        }
         if open.snoozed.is_some() {
             session.wake_for(id, work, &mut self.timers, !work.has(OldFeature::Ownership));
         } else if let Some(new_team) = team {

@@ -1,6 +1,6 @@
 //! Audit chains: one for each site, in the shard of its desk, and one for the operators.
 //! Invariant: seqs start at 1 and have no gaps, and time never moves backward. Each hash covers the previous hash and
-//! its own entry. Only the oldest entries are deleted.
+//! its own entry. Only the oldest entries are deleted, and only the erasure of their site rewrites entries.
 
 use crate::apply::Shard;
 use crate::limits::{
@@ -17,7 +17,7 @@ use proto::model::audit::{
 };
 use sha2::{Digest, Sha256};
 
-/// The number of entries that one `Command::PruneAudit` deletes.
+/// The number of entries that one `Command::PruneAudit` deletes, or one `Command::EraseAuditValues` rewrites.
 pub(crate) const ENTRIES_PER_PRUNE: u64 = 1_000;
 
 /// The newest and the recently read entries. `None` marks a deleted entry.
@@ -170,6 +170,37 @@ impl Shard {
             self.work.erased.add_audit(site);
         }
         Ok(Reply::Audited { seq: chain.cut.seq })
+    }
+
+    /// Applies `Command::EraseAuditValues`. Replies with the seq of the last entry that it has covered. The chain
+    /// verifies again once that is the head.
+    pub(crate) fn erase_audit_values(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        after: u64,
+    ) -> Result<Reply, ApplyError> {
+        let tick = self.work.tick;
+        let guard = self.chains.hold(site, tick, || load(rows, site).map(Some))?;
+        let mut chain = guard.ok_or_else(|| corrupt("audit chain", "the row is missing"))?;
+        let after = after.clamp(chain.cut.seq, chain.head.seq);
+        let last = chain.head.seq.min(after + ENTRIES_PER_PRUNE);
+        let mut hash =
+            if after == chain.cut.seq { chain.cut.hash } else { line(&self.audits, rows, site, after)?.hash };
+        for seq in after + 1..=last {
+            let AuditLine { mut entry, hash: stored } = line(&self.audits, rows, site, seq)?;
+            entry.act.remove_values();
+            hash = hash_of(&hash, site, &entry);
+            if hash != stored {
+                self.audits.put((site, seq), tick, Some(AuditRow { line: AuditLine { entry, hash } }));
+                self.work.erased.add_audit(site);
+            }
+        }
+        if last == chain.head.seq && hash != chain.head.hash {
+            chain.change().head.hash = hash;
+        }
+        self.work.journal.note_bytes(Note::Audit, u64::from(site.0), &hash);
+        Ok(Reply::Audited { seq: last })
     }
 
     fn find_first_entry(&self, rows: &dyn Rows, site: SiteId, act: u128) -> Result<Option<u64>, ApplyError> {

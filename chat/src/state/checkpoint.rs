@@ -55,6 +55,7 @@ impl Shard {
         let sessions = self.sessions.unwritten().map(|(id, session)| (session.site, *id));
         self.read_cache.open_rows = self.read_cache.open_rows.renewed(sessions);
         self.read_cache.summaries.end_checkpoint();
+        self.read_cache.sessions.clear();
         // A backfill adds rows that are not among the checkpoint's changes.
         if self.inbox_index.is_writing() || self.contact_index.is_writing() {
             self.read_cache.open_rows = OpenRows::default();
@@ -94,6 +95,7 @@ impl Shard {
 
     /// Evicts all objects that no command has used since the tick `last_used`. Changed objects are kept.
     pub fn evict_unused(&mut self, last_used: u64) {
+        self.read_cache.sessions.clear();
         self.read_cache.lists.evict_names();
         self.read_cache.open_rows = self.read_cache.open_rows.without_unused();
         // A lane must know which of its conversations are no longer in memory.

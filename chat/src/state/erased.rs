@@ -82,7 +82,8 @@ fn prefix(kind: Kind, owner: Owner) -> Option<Vec<u8>> {
     let mut prefix = vec![kind as u8];
     match (kind.lifecycle().erase, owner) {
         (Erase::Session, Owner::Session(session)) => prefix.extend(session.0.to_be_bytes()),
-        (Erase::Site, Owner::Site(site)) => prefix.extend(site.0.to_be_bytes()),
+        // Every deleted resource is an erasure of its site. Audit chains are large, and report their own.
+        (Erase::Site, Owner::Site(site)) if kind != Kind::Audit => prefix.extend(site.0.to_be_bytes()),
         (_, Owner::Audit(chain)) if kind == Kind::Audit => prefix.extend(chain.0.to_be_bytes()),
         // Every scrub covers the log, but needs a prefix. These rows are few, and steps in the log repeat their reasons.
         (_, Owner::Log) if kind == Kind::Webhook => {}

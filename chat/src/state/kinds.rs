@@ -64,7 +64,8 @@ crate::row_kinds! {
     /// Dead letters only refer to events, but a reason that release 0.3.0 stored can quote the visitor.
     Webhook = b'B': erase Copy, restore Copied;
     AuditChain = b'U': erase Never, restore Copied;
-    Audit = b'X': erase Never, restore Copied;
+    /// The entries of an erased site are kept without their changed values.
+    Audit = b'X': erase Site, restore Copied;
 
     Rollup = b'a': erase Never, restore Copied;
     /// Holds only IDs and counts, and expires with the rollups.
@@ -99,6 +100,7 @@ pub fn item_lifecycle(kind: ItemKind) -> Lifecycle {
         | ItemKind::BotModel
         | ItemKind::AgentEmail
         | ItemKind::Sla
+        | ItemKind::RemovedTeam
         | ItemKind::PushSubscription
         | ItemKind::PersonalPushSubscription => Erase::Site,
         // The reason for a failed delivery can quote the visitor's address.

@@ -5,9 +5,11 @@ use crate::inbox::open_rows::OpenRows;
 use crate::inbox::summaries::Summaries;
 use crate::site::changes::ChangeCounts;
 use crate::site::lists::ListSummaries;
+use crate::state::loaded_sessions::LoadedSessions;
 
 #[derive(Default)]
 pub(crate) struct ReadCache {
+    pub sessions: LoadedSessions,
     pub open_rows: OpenRows,
     pub summaries: Summaries,
     pub lists: ListSummaries,

@@ -1,4 +1,4 @@
-//! Reads the state of a shard, without changing or caching anything.
+//! Reads the state of a shard, without changing it.
 //! Invariant: a read sees every applied command, whether its objects are in memory or in rows.
 
 use crate::admission::DEVICE_QUEUED;
@@ -198,7 +198,7 @@ impl Shard {
     ) -> Result<Option<R>, ApplyError> {
         match self.sessions.peek(&id) {
             Some(session) => Ok((!session.is_deleted).then(|| read(session))),
-            None => Ok(Session::load(rows, id)?.as_ref().map(read)),
+            None => Ok(self.read_cache.sessions.get(rows, id)?.as_deref().map(read)),
         }
     }
 

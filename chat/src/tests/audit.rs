@@ -253,6 +253,50 @@ fn pruning_scrubs_the_oldest_entries_and_keeps_every_later_hash() {
 }
 
 #[test]
+fn erasing_values_keeps_every_entry_and_a_chain_that_verifies() {
+    let mut world = World::single_shard();
+    world.apply(Command::SetShardVersion { version: 7 });
+    let done = |site, id| {
+        let target = r#"/v1/teams/t2 {"name":["Sales {EU}","Shop"]}"#.to_owned();
+        audit(site, AuditAction { target, ..act(id, AuditPhase::Done { begun: 1, status: 200 }) })
+    };
+    for site in [SITE, OPERATORS] {
+        world.apply(begun(site, 1));
+        world.apply(done(site, 1));
+    }
+    for id in 2..=ENTRIES_PER_PRUNE {
+        world.apply(done(SITE, u128::from(id)));
+    }
+    world.checkpoint_and_evict();
+    let old = page(&world, SITE, 0);
+    let other_chain = page(&world, OPERATORS, 0);
+
+    let erase = |after| Command::EraseAuditValues { site: SITE, after };
+    assert_eq!(world.reply(erase(0)), Reply::Audited { seq: ENTRIES_PER_PRUNE });
+    // An entry arrives between two steps, and the first step is delivered again.
+    world.apply(done(SITE, u128::MAX));
+    let head = ENTRIES_PER_PRUNE + 2;
+    for (after, seq) in [(0, ENTRIES_PER_PRUNE), (ENTRIES_PER_PRUNE, head), (head, head), (u64::MAX, head)] {
+        assert_eq!(world.reply(erase(after)), Reply::Audited { seq });
+    }
+    let changes = world.shard.begin_checkpoint();
+    let urgent = world.shard.erased_prefixes(true);
+    world.rows.write(changes);
+    world.shard.end_checkpoint(true);
+    assert!(urgent.iter().any(|prefix| keys::audit(SITE, 2).starts_with(prefix)), "the files must be scrubbed");
+
+    world.apply(begun(SITE, 0));
+    world.checkpoint_and_evict();
+    let all = world.shard.audit(&world.rows, SITE, 0, usize::MAX, usize::MAX).unwrap();
+    check(&all, "site1", all.cut, 0);
+    assert_eq!((all.lines.len() as u64, all.lines[0].clone()), (head + 1, old.lines[0].clone()));
+    assert!(all.lines[1..head as usize].iter().all(|line| line.entry.act.target == "/v1/teams/t2"));
+    let kept = AuditAction { target: "/v1/teams/t2".into(), ..old.lines[1].entry.act.clone() };
+    assert_eq!(all.lines[1].entry.act, kept);
+    assert_eq!(page(&world, OPERATORS, 0), other_chain);
+}
+
+#[test]
 fn offline_acts_are_appended_to_the_same_chain() {
     let mut world = World::single_shard();
     world.apply(begun(OPERATORS, 1));

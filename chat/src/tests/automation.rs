@@ -14,6 +14,7 @@ use proto::model::channel::{ChannelChange, ReplyAddress};
 use proto::model::desk::{About, Channel, Condition, Predicate, SeatRules, TeamRules};
 use proto::model::sla::{SiteSla, SlaSchedule, SlaTargets};
 use proto::model::ticket::Priority;
+use proto::peer::report::ReportKind;
 use proto::peer::search::Standing;
 
 const ANN: Party = Party::Agent(AgentId(4));
@@ -355,6 +356,23 @@ fn a_queued_conversation_moves_to_the_team() {
 }
 
 #[test]
+fn transfer_moves_a_queued_conversation_to_the_team_from_version_7() {
+    for (version, agent) in [(6, 4), (7, 5)] {
+        let mut world = queued(About::default());
+        run(&mut world, Command::SetShardVersion { version });
+        // The second command is a retry.
+        for _ in 0..2 {
+            let transfer = Command::Release { session: session(1), by: Party::System, seen: 1, team: Some(SALES) };
+            assert_eq!(run(&mut world, transfer), Reply::Done);
+        }
+        assert_eq!(view(&world).standing, Standing::Waiting);
+        run(&mut world, presence(4, true));
+        run(&mut world, presence(5, true));
+        assert_eq!(view(&world).open.unwrap().agent, Some(AgentId(agent)), "version {version}");
+    }
+}
+
+#[test]
 fn transfer_that_races_an_assignment_reaches_the_team() {
     let mut world = queued(About::default());
     let command = rule(&world, Some(1), vec![RuleAction::Queue(Some(SALES))]);
@@ -462,4 +480,28 @@ fn sla_rule_runs_once_per_breach_however_often_the_customer_writes() {
     run(&mut world, say(1, ANN, 1, "Which order?"));
     run(&mut world, say(1, Party::Visitor, 3, "4711"));
     assert!(applies(&world, &apology));
+}
+
+#[test]
+fn opening_follows_a_transfer_to_a_team_from_version_7() {
+    for (version, expected) in [(6, [1, 0]), (7, [0, 1])] {
+        for is_assigned in [false, true] {
+            let mut world = World::single_shard();
+            world.now_ms = 60_000;
+            let rules = Some(TeamRules { name: "Sales".into(), ..TeamRules::default() });
+            for command in [
+                Command::SetShardVersion { version },
+                login(4),
+                presence(4, is_assigned),
+                Command::PutTeam { site: SITE, team: SALES, rules },
+                open(1),
+                say(1, Party::Visitor, 1, "I want a refund"),
+            ] {
+                run(&mut world, command);
+            }
+            run_rule(&mut world, None, vec![RuleAction::Queue(Some(SALES))]);
+            let opened = [0, 2].map(|team| super::reports::all(&world, ReportKind::Team, team).opened);
+            assert_eq!(opened, expected, "version {version}, assigned: {is_assigned}");
+        }
+    }
 }

@@ -358,6 +358,26 @@ fn sign_in_ends_the_matches_that_the_chat_held_together() {
     assert_eq!(roots(&world, [2, 4]), [1, 1]);
 }
 
+#[test]
+fn sign_in_before_the_users_report_gives_nobody_to_another_user() {
+    // The chat 2 is linked to the user 3 and matches the sender 4, or the other way around.
+    let cases =
+        [vec![on_channel(4, "email", MIA), link(2, 3)], vec![on_channel(4, "email", NOA), link(2, 4), enter(3, MIA)]];
+    for others in cases {
+        // The user's second command reports their ID.
+        for at in [2, 1] {
+            let mut world = world(7);
+            run(&mut world, user(3, None).into_iter().chain([open(2), say(2, Party::Visitor, 1, "Hello")]));
+            run(&mut world, others.iter().cloned().chain([enter(2, MIA)]));
+            assert_eq!(roots(&world, [2, 4]), [3, 3]);
+            let mut commands = user(1, None);
+            commands.insert(at, sign_in(2, 1));
+            run(&mut world, commands);
+            assert_eq!(roots(&world, [1, 2, 3, 4]), [1, 1, 3, 1], "signed in at step {at} after {others:?}");
+        }
+    }
+}
+
 /// Applies the command, and returns whether its mails lead to a `Recheck` of this session.
 fn rechecks(world: &mut World, command: Command, id: u128) -> bool {
     world.apply(command);

@@ -79,8 +79,15 @@ pub(super) fn check(world: &World, sessions: u128) {
     filters.push(InboxFilter { rating: Some((1, 3)), ..ALL });
     filters.push(InboxFilter { from_ms: Some(1_020), to_ms: Some(1_060), ..ALL });
     for filter in filters {
+        let is_unread = |id: &u128| line(world, *id).is_some_and(|line| line.unread > 0);
+        let unread = full_scan(world, sessions, &filter, InboxOrder::Activity).into_iter().filter(is_unread).count();
+        let (stored, changed) = world.shard.inbox_reader(SITE).stored_unread(&world.rows, &filter).unwrap();
+        assert_eq!(stored as usize + changed.iter().filter(|id| is_unread(&id.0)).count(), unread, "{filter:?}");
         for order in [InboxOrder::Activity, InboxOrder::Wait] {
             let expected = full_scan(world, sessions, &filter, order);
+            let is_open = |id: &&u128| line(world, **id).is_some_and(|line| line.state != Standing::Closed);
+            let first = world.shard.inbox_reader(SITE).page(&world.rows, &filter, order, None, 1).unwrap();
+            assert_eq!(first.open, expected.iter().filter(is_open).count() as u64, "{filter:?} {order:?}");
             for limit in [1, 3, 100] {
                 assert_eq!(list(world, &filter, order, limit), expected, "{filter:?} {order:?} by {limit}");
             }
@@ -125,6 +132,31 @@ fn line_shows_the_agent_waiting_time_and_last_message() {
     world.apply(close(7, Party::Agent(AgentId(1))));
     let closed = line(&world, 7).unwrap();
     assert_eq!((closed.state, closed.agent), (Standing::Closed, Some(AgentId(1))));
+}
+
+#[test]
+fn unread_count_follows_replies_and_a_label_is_no_message() {
+    let mut world = world();
+    world.apply(login(1));
+    world.apply(presence(1, true));
+    send_messages(&mut world, 1, &["hello"]);
+    send_messages(&mut world, 2, &["hello"]);
+    world.checkpoint();
+    let count = |world: &World| world.shard.inbox_reader(SITE).stored_unread(&world.rows, &ALL).unwrap();
+    assert_eq!(count(&world), (2, vec![]));
+    world.apply(say(1, Party::Agent(AgentId(1)), 1, "on its way"));
+    assert_eq!(count(&world), (1, vec![SessionId(1)]));
+    world.checkpoint();
+    assert_eq!(count(&world), (1, vec![]));
+
+    let before = line(&world, 2).unwrap();
+    let act = Act::Label { label: "vip".into(), on: true };
+    let site = Some(SITE);
+    let from = Party::System;
+    world.apply(Command::Act { session: SessionId(2), site, from, device: "d".into(), n: 1, cid: "l".into(), act });
+    let after = line(&world, 2).unwrap();
+    assert_eq!(after.labels, ["vip"]);
+    assert!(after.message_ms.is_some() && after.message_ms == before.message_ms);
 }
 
 #[test]

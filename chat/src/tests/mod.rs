@@ -48,6 +48,7 @@ mod participants;
 mod past_conversations;
 mod proactive;
 mod queue_position;
+mod read_costs;
 mod reconcile;
 mod reports;
 mod reports_by_hand;

@@ -9,7 +9,7 @@ use proto::codec::encode;
 use proto::ids::{AgentId, VisitorId};
 use proto::log::command::{Command, EventBody, Party, SecretBytes};
 use proto::model::action::{Act, Whose};
-use proto::model::channel::{DeliveryState, FailureReason};
+use proto::model::channel::{DEVICE_EMAIL, DeliveryState, FailureReason};
 use proto::model::claim::{Basis, Claim};
 use proto::model::customer::CustomerChange;
 use proto::model::desk::About;
@@ -39,7 +39,10 @@ pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
     let shared = EmailShardRow { numbers: 300, upgraded_ms: 251, offline_sites: vec![SITE], are_sites_unknown: true };
     vec![
         ("email queue key", keys::email_queue(session(300))),
-        ("email queue", encode(&EmailQueueRow { site: SITE, is_linked: true, emails: vec![email] })),
+        (
+            "email queue",
+            encode(&EmailQueueRow { site: SITE, is_linked: true, emails: vec![email], unsubscribed_after: 9 }),
+        ),
         ("email shard key", keys::EMAIL_SHARD.to_vec()),
         ("email shard", encode(&shared)),
     ]
@@ -163,6 +166,10 @@ fn queued(world: &mut World) -> u64 {
     world.shard.emails(&world.rows, SITE, EMAILS_MAX).unwrap().1
 }
 
+fn linked_claim(address: &str) -> Claim {
+    Claim { kind: IdentifierKind::Email, text: address.into(), basis: Basis::Agent, attribute: None, at_ms: 1 }
+}
+
 fn recheck(world: &mut World) {
     world.shard.recheck(&world.rows, session(1)).unwrap();
 }
@@ -283,19 +290,84 @@ fn leader_reads_linked_claims_only_for_a_chat_that_may_use_linked() {
     }
 }
 
+pub(super) fn system_message(world: &mut World, device: &str) -> u64 {
+    let send = Command::Send {
+        session: session(1),
+        from: Party::System,
+        device: device.into(),
+        n: 0,
+        cid: device.into(),
+        text: "It has shipped".into(),
+        reply_to: None,
+        attachments: Vec::new(),
+    };
+    let Reply::Sent { seq, .. } = run(world, send) else { panic!("not sent") };
+    seq
+}
+
+#[test]
+fn api_keys_reply_is_emailed_like_an_agents_and_a_plug_ins_is_not() {
+    let mut world = chat(7, enter(TYPO));
+    system_message(&mut world, "plugin:1");
+    assert_eq!(Leader::new().send(&mut world), []);
+    let seq = system_message(&mut world, "rest:0a1b");
+    assert_eq!(rejecting().send(&mut world), [(Purpose::Missed, TYPO.to_owned())]);
+    assert_eq!(undelivered(&world, 1).as_deref(), Some(TYPO));
+    run(&mut world, enter(HOME));
+    assert_eq!(Leader::new().send(&mut world), [(Purpose::Missed, HOME.to_owned())]);
+    assert_eq!(state_of(&world, seq), Some((DeliveryState::Sent, None)));
+}
+
+#[test]
+fn answer_to_a_confirmation_mentions_the_agent_and_reopens_nothing() {
+    let mut world = chat(7, type_address(HOME));
+    reply(&mut world, 1);
+    run(&mut world, close(1, ANN));
+    let note = Command::Act {
+        session: session(1),
+        site: Some(SITE),
+        from: Party::System,
+        device: crate::DEVICE_CONFIRMATION_ANSWER.into(),
+        n: 0,
+        cid: crate::refused_note_cid("n").into(),
+        act: Act::Note { text: "Refused.\n\nYes, it is me".into(), mentions: Vec::new() },
+    };
+    let Reply::Sent { seq, .. } = run(&mut world, note) else { panic!("not stored") };
+    assert!(world.shard.session(&world.rows, session(1)).unwrap().unwrap().open.is_none());
+    assert_eq!(world.shard.agent(&world.rows, AgentId(4)).unwrap().unwrap().mentions, [(session(1), seq)]);
+}
+
 #[test]
 fn linked_customers_address_gets_the_replies_of_a_chat_without_one() {
     let mut world = chat(7, Command::Tick);
     reply(&mut world, 1);
-    let claim =
-        Claim { kind: IdentifierKind::Email, text: HOME.into(), basis: Basis::Agent, attribute: None, at_ms: 1 };
-    let leader = Leader { linked: vec![claim], ..Leader::new() };
+    let leader = Leader { linked: vec![linked_claim(HOME)], ..Leader::new() };
     for expected in [1, 0] {
         recheck(&mut world);
         assert_eq!(leader.send(&mut world).len(), expected);
     }
     reply(&mut world, 2);
     assert_eq!(leader.send(&mut world), [(Purpose::Missed, HOME.to_owned())]);
+}
+
+#[test]
+fn linked_address_gets_earlier_replies_before_its_recheck() {
+    for former in [Vec::new(), vec![linked_claim(TYPO)]] {
+        for leader in [Leader::new(), rejecting()] {
+            let mut world = chat(7, Command::Tick);
+            recheck(&mut world);
+            let first = reply(&mut world, 1);
+            let earlier = Leader { linked: former.clone(), ..Leader::new() };
+            assert_eq!(earlier.send(&mut world).len(), former.len());
+            let second = reply(&mut world, 2);
+            let leader = Leader { linked: vec![linked_claim(HOME)], ..leader };
+            let sent = leader.work(&mut world);
+            assert!(matches!(&sent[..], [one] if one.seqs == (first, second) && one.to == HOME), "{sent:?}");
+            assert_eq!(state_of(&world, first), state_of(&world, second));
+            recheck(&mut world);
+            assert_eq!(leader.send(&mut world), []);
+        }
+    }
 }
 
 #[test]
@@ -355,6 +427,37 @@ fn unsubscribing_stops_missed_replies_but_no_transcript_and_can_be_undone() {
     run(&mut world, Command::SetSubscription { site: SITE, address, is_unsubscribed: false });
     reply(&mut world, 2);
     assert_eq!(Leader::new().send(&mut world), [(Purpose::Missed, HOME.to_owned())]);
+}
+
+#[test]
+fn unsubscribed_visitors_email_is_answered_until_they_chat_or_unsubscribe() {
+    let address = identifier_hash(SITE, IdentifierKind::Email, HOME).unwrap();
+    let unsubscribe = outbox(OutboxChange::Subscription { address, is_unsubscribed: true });
+    for end in [say(1, Party::Visitor, 2, "I am back"), unsubscribe] {
+        let mut world = chat(7, enter(HOME));
+        run(&mut world, Command::SetSubscription { site: SITE, address, is_unsubscribed: true });
+        let mut email = send_with_cid(1, Party::Visitor, "email", "Any news?");
+        let Command::Send { device, .. } = &mut email else { panic!("not a message") };
+        *device = DEVICE_EMAIL.into();
+        run(&mut world, email);
+        for n in [1, 2] {
+            reply(&mut world, n);
+            assert_eq!(Leader::new().send(&mut world), [(Purpose::Missed, HOME.to_owned())]);
+        }
+        run(&mut world, end);
+        reply(&mut world, 3);
+        assert_eq!(Leader::new().send(&mut world), []);
+    }
+}
+
+#[test]
+fn refused_account_counts_as_an_attempt_but_starts_no_expiry() {
+    let mut world = chat(7, enter(HOME));
+    reply(&mut world, 1);
+    let outcome = Outcome::AccountRefused { detail: "535".into(), due_ms: world.now_ms + 10 * DELAY_MS };
+    assert_eq!(Leader { outcome, ..Leader::new() }.send(&mut world).len(), 1);
+    let email = world.shard.emails(&world.rows, SITE, EMAILS_MAX).unwrap().0.remove(0);
+    assert_eq!((email.tries, email.reason.as_str(), email.since_ms), (1, "535", 0));
 }
 
 #[test]

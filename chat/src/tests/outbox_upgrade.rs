@@ -1,11 +1,11 @@
 //! Tests that the emails and unsubscriptions of format 6 survive the upgrade to version 7.
 
-use super::outbox::{HOME, Leader, chat, enter, reply, run, state_of};
+use super::outbox::{HOME, Leader, chat, enter, reply, run, state_of, system_message};
 use super::world::*;
 use crate::identifier_hash;
 use crate::limits::{EMAIL_SECRET_BYTES, EMAILS_MAX};
-use proto::log::command::{Command, SecretBytes};
-use proto::model::channel::{DeliveryState, FailureReason};
+use proto::log::command::{Command, Party, SecretBytes};
+use proto::model::channel::{DEVICE_EMAIL, DeliveryState, FailureReason};
 use proto::model::directory::IdentifierKind;
 use proto::model::email::{EmailCandidate, EmailChange, EmailKind, EmailOutcome, EmailResult, EmailStep};
 
@@ -115,4 +115,35 @@ fn unsubscription_holds_before_the_directory_knows_it() {
     let hash = identifier_hash(SITE, IdentifierKind::Email, HOME).unwrap();
     assert_eq!(world.shard.find_unsubscribed(&world.rows, SITE, &[hash]).unwrap(), [Some(true)]);
     assert_eq!(Leader::new().send(&mut world).len(), 1);
+}
+
+#[test]
+fn api_keys_message_from_before_the_upgrade_is_not_emailed() {
+    let (mut world, ..) = before_upgrade();
+    run(&mut world, result(EmailOutcome::Finished));
+    run(&mut world, say(1, Party::Visitor, 2, "ok"));
+    system_message(&mut world, "rest:01");
+    run(&mut world, UPGRADE);
+    assert_eq!(Leader::new().send(&mut world), []);
+    let later = system_message(&mut world, "rest:02");
+    let sent = Leader::new().work(&mut world);
+    assert!(matches!(&sent[..], [email] if email.seqs == (later, later)), "{sent:?}");
+}
+
+#[test]
+fn unsubscription_after_an_answer_by_email_survives_the_upgrade() {
+    let (mut world, ..) = before_upgrade();
+    let key = world.shard.email_preferences(&world.rows, session(1)).unwrap().key.unwrap();
+    run(&mut world, result(EmailOutcome::Finished));
+    let mut email = send_with_cid(1, Party::Visitor, "email", "Any news?");
+    let Command::Send { device, .. } = &mut email else { panic!("not a message") };
+    *device = DEVICE_EMAIL.into();
+    run(&mut world, email);
+    let secret = SecretBytes(key.unsubscribe_key());
+    run(&mut world, Command::Email { change: EmailChange::Unsubscribe { session: session(1), secret } });
+    world.now_ms += 1_000;
+    run(&mut world, UPGRADE);
+    let later = reply(&mut world, 3);
+    assert_eq!(Leader::new().send(&mut world), []);
+    assert_eq!(state_of(&world, later), Some((DeliveryState::Failed, Some(FailureReason::Unsubscribed))));
 }

@@ -15,10 +15,12 @@ use crate::state::rows::{RequirementsRow, TimerRow};
 use crate::{Audience, Reconciliation, Shard};
 use proto::codec::encode;
 use proto::ids::{AgentId, TeamId, VisitorId};
-use proto::log::command::Command;
+use proto::log::command::{Command, Party};
+use proto::model::action::Act;
+use proto::model::agent::AgentChange;
 use proto::model::channel::{ChannelChange, ChannelLink, FailureReason, ReplyAddress};
 use proto::model::desk::{Channel, SeatRules, SeatState};
-use proto::model::open_thread::{MovedEmail, OpenThread};
+use proto::model::open_thread::{MovedEmail, OpenThread, ReplacedAddress};
 use proto::model::ownership::{Load, OwnershipChange, OwnershipRules};
 use proto::model::ticket::TicketChange;
 use proto::peer::report::ReportKind;
@@ -31,6 +33,8 @@ pub(super) fn open_thread_line() -> (&'static str, Vec<u8>) {
         teammates: vec!["b@a.org".into()],
         offered_customer: Some("o@a.org".into()),
         moved: vec![MovedEmail { of: 8, last: 9, to: session(300) }],
+        replaced: vec![ReplacedAddress { address: "r@a.org".into(), upto: 7, failed: vec![6] }],
+        is_address_removed: true,
     };
     let row = OpenThreadRow { link: ChannelLink::default(), email: None, ticket: TicketState::default(), open };
     ("open thread", encode(&row))
@@ -183,6 +187,72 @@ fn going_away_requeues_only_unanswered_live_chats() {
         world.play(false, [(4, say(3, VISITOR, 2, "I am back"))]);
         assert_eq!(assigned(&world, 3..=3), unanswered);
     }
+}
+
+fn pass(world: &mut World, minutes: std::ops::RangeInclusive<u64>) {
+    world.play(true, minutes.map(|minute| (minute, Command::Tick)));
+}
+
+#[test]
+fn waiting_visitor_of_an_away_agent_is_requeued_as_unread() {
+    let mut world = site(0);
+    world.play(false, [(1, Command::SetShardVersion { version: 7 })]);
+    for id in 1..=3 {
+        chat(&mut world, id);
+        world.play(false, [(2, say(id, agent(ANN), 1, "answer"))]);
+    }
+    let read = Command::Cursor { session: session(1), party: agent(ANN), received: 99, read: 99 };
+    world.play(false, [(2, say(1, VISITOR, 2, "before")), (2, read)]);
+    go_away(&mut world);
+    assert_eq!((assigned(&world, 1..=3), world.row_of(1).unread), (3, 0));
+    pass(&mut world, 4..=5);
+    assert_eq!((assigned(&world, 1..=1), world.row_of(1).unread), (0, 1));
+    pass(&mut world, 6..=20);
+    world.play(false, [(20, say(2, VISITOR, 2, "after"))]);
+    pass(&mut world, 21..=21);
+    assert_eq!(assigned(&world, 2..=3), 2);
+    pass(&mut world, 22..=23);
+    assert_eq!((assigned(&world, 2..=2), assigned(&world, 3..=3)), (0, 1));
+}
+
+#[test]
+fn away_agent_stays_away_when_their_socket_closes() {
+    let mut world = site(0);
+    world.play(false, [(1, Command::SetShardVersion { version: 7 })]);
+    go_away(&mut world);
+    world.play(false, [(3, Command::Agent { agent: AgentId(ANN), change: Box::new(AgentChange::Unreachable) })]);
+    let desk = world.shard.desk_with_seat(&world.rows, SITE, Some(AgentId(ANN))).unwrap();
+    assert_eq!(desk.seats[0].state, SeatState::Away);
+}
+
+#[test]
+fn waiting_ticket_is_handed_over_and_snoozed_again_without_waking() {
+    const BOB: u64 = 5;
+    let mut world = site(1);
+    let wait = super::continuation::mark(1, agent(ANN), TicketChange::Wait { seen: 9 });
+    let hand_over = Command::ReassignIfUnchanged { session: session(1), agent: AgentId(BOB), seen: 99 };
+    let setup = [Command::SetShardVersion { version: 7 }, login(BOB), presence(BOB, true), wait, hand_over];
+    world.play(true, setup.map(|command| (2, command)));
+    let is_waiting = |world: &World| world.shard.ticket(&world.rows, SITE, session(1)).unwrap().unwrap().is_waiting;
+    assert_eq!((world.row_of(1).agent, is_waiting(&world)), (Some(AgentId(BOB)), true));
+    for minute in [10, 20] {
+        let snooze = Act::Snooze { conversation: 1, until_ms: minute * MINUTE_MS };
+        world.play(true, [(3, super::reports::act(1, agent(BOB), &minute.to_string(), snooze))]);
+    }
+    pass(&mut world, 4..=19);
+    assert_eq!((world.row_of(1).snoozed_until_ms, is_waiting(&world)), (Some(20 * MINUTE_MS), false));
+    pass(&mut world, 20..=21);
+    assert_eq!((world.row_of(1).snoozed_until_ms, world.row_of(1).agent), (None, Some(AgentId(BOB))));
+}
+
+#[test]
+fn waiting_ticket_returns_to_the_queue() {
+    let mut world = site(1);
+    let wait = super::continuation::mark(1, agent(ANN), TicketChange::Wait { seen: 9 });
+    let release = Command::Release { session: session(1), by: Party::System, seen: 99, team: None };
+    let steps = [Command::SetShardVersion { version: 7 }, wait, presence(ANN, false), release];
+    world.play(true, steps.map(|command| (2, command)));
+    assert_eq!((world.row_of(1).snoozed_until_ms, world.row_of(1).agent), (None, None));
 }
 
 #[test]

@@ -2,14 +2,16 @@
 
 use super::reports::{act, agent, label};
 use super::world::*;
+use crate::automation::{Rule, RuleSite};
 use crate::inbox::entry::InboxEntry;
 use crate::state::keys;
 use crate::state::rows::InboxRow;
-use crate::{InboxFilter, NumberKey, PastConversationRow, Reply, RowKind};
+use crate::{InboxFilter, NumberKey, PastConversationRow, Reply, RowKind, RuleCondition};
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{Command, Party};
 use proto::model::action::Act;
-use proto::model::desk::Channel;
+use proto::model::automation::{AutomationTrigger as Trigger, RuleAction};
+use proto::model::desk::{Channel, Predicate};
 use proto::model::ticket::TicketChange;
 use proto::peer::report::{ConversationSummary, ConversationTimes};
 use proto::peer::search::Standing;
@@ -126,6 +128,90 @@ fn earlier_conversations_keep_their_period_rating_and_ticket_number() {
         let tickets = [1, 2, 3, 4, 5].map(|n| world.shard.number_of(&world.rows, SITE, session(1), n).unwrap());
         assert_eq!(tickets, [Some(1), Some(2), Some(3), Some(4), None]);
     }
+}
+
+#[test]
+fn rule_on_a_new_conversation_sees_the_labels_of_earlier_ones() {
+    let mut world = site(7);
+    chat_on_day(&mut world, 1);
+    chat_on_day(&mut world, 2);
+    world.checkpoint_and_evict();
+    world.at(3 * DAY_MS, say(1, Party::Visitor, 3, "hello"));
+    let labels = |site| world.shard.labels_of(&world.rows, site, &[session(1)]).unwrap();
+    assert_eq!(Vec::from_iter(labels(SITE)), ["day 1", "day 2"]);
+    assert!(labels(SiteId(99)).is_empty());
+
+    let anchors = world.shard.recent_anchors(&world.rows, session(1), Trigger::VisitorStarted, 9).unwrap();
+    let mut context = world.shard.rule_context(&world.rows, session(1), Some(anchors[0])).unwrap().unwrap();
+    context.earlier_labels = labels(SITE);
+    let runs = |trigger, label: &str| {
+        let conditions = vec![RuleCondition::any_of("label".into(), vec![Predicate::Is(vec![label.into()])])];
+        let actions = Vec::new();
+        let rule = Rule {
+            name: "VIP".into(),
+            order: 0,
+            trigger,
+            after_ms: 0,
+            since_ms: 0,
+            conditions,
+            when_open: None,
+            actions,
+        };
+        rule.due_ms(&context).is_some()
+    };
+    assert!(runs(Trigger::VisitorStarted, "Day 1") && runs(Trigger::VisitorOpened, "day 2"));
+    assert!(!runs(Trigger::VisitorStarted, "day 9") && !runs(Trigger::VisitorMessage, "day 1"));
+}
+
+struct UnnamedSite;
+
+impl RuleSite for UnnamedSite {
+    fn name(&self) -> Option<String> {
+        None
+    }
+
+    fn agent_name(&self, _: AgentId) -> Option<String> {
+        None
+    }
+
+    fn is_assignable(&self, _: AgentId) -> bool {
+        true
+    }
+
+    fn label_spelling(&self, label: &str) -> String {
+        label.to_owned()
+    }
+}
+
+#[test]
+fn rule_says_nothing_if_only_an_undisclosed_earlier_label_matches() {
+    let mut world = site(7);
+    world.at(DAY_MS, say(1, Party::Visitor, 1, "hello"));
+    let anchors = world.shard.recent_anchors(&world.rows, session(1), Trigger::VisitorStarted, 9).unwrap();
+    let mut context = world.shard.rule_context(&world.rows, session(1), Some(anchors[0])).unwrap().unwrap();
+    let rule = Rule {
+        name: "VIP".into(),
+        order: 0,
+        trigger: Trigger::VisitorStarted,
+        after_ms: 0,
+        since_ms: 0,
+        conditions: vec![RuleCondition::any_of("label".into(), vec![Predicate::Is(vec!["vip".into()])])],
+        when_open: None,
+        actions: vec![RuleAction::Say("Welcome back".into())],
+    };
+    // Another thread has the label. The sender is not verified, so only the labels of their own session are disclosed.
+    context.earlier_labels = ["vip".to_owned(), "billing".to_owned()].into();
+    context.disclosed_labels = ["billing".to_owned()].into();
+    assert!(rule.due_ms(&context).is_some());
+    let actions = rule.actions(&UnnamedSite, &context);
+    assert!(matches!(&actions[..], [RuleAction::Note(note)] if note.contains("not verified")), "{actions:?}");
+
+    context.disclosed_labels = context.earlier_labels.clone();
+    assert_eq!(rule.actions(&UnnamedSite, &context), rule.actions);
+
+    let mut mistyped = rule;
+    mistyped.actions = vec![RuleAction::Say("Hi {{customer.name}}, got it.".into())];
+    assert_eq!(mistyped.actions(&UnnamedSite, &context), [RuleAction::Say(String::new())], "the reply is skipped");
 }
 
 #[test]

@@ -237,7 +237,7 @@ impl Conversation {
                 model.add_to_labels(now, &BTreeSet::from([label.clone()]), |metrics| metrics.labelled += 1);
             }
             Act::Label { label, on: false } => drop(self.labels.remove(label)),
-            Act::Snooze { .. } => self.snoozed = self.assignee.take(),
+            Act::Snooze { .. } => self.snoozed = self.assignee.take().or(self.snoozed),
             Act::Reopen { conversation: 0 } => {
                 *self = Conversation { is_open: true, opened_ms: now, ..Conversation::default() };
                 model.add(now, None, |metrics| metrics.opened += 1);

@@ -78,6 +78,23 @@ fn two_chats_that_a_sign_in_joins_count_once_and_not_as_spam() {
 }
 
 #[test]
+fn close_before_an_erasure_is_not_counted_from_version_7() {
+    for (version, closed) in [(6, 1), (7, 0)] {
+        let mut world = site(version);
+        world.play(true, [(1, presence(ANN, true)), (2, say(1, VISITOR, 1, "hello"))]);
+        let seen = world.shard.session(&world.rows, session(1)).unwrap().unwrap().head;
+        let reason = crate::ERASURE_REASON.to_owned();
+        let close = Command::CloseIfUnchanged { session: session(1), by: Party::System, seen, reason };
+        world.play(true, [(3, close), (3, super::directory::erase(1))]);
+        assert!(world.shard.session(&world.rows, session(1)).unwrap().unwrap().open.is_none());
+        assert_eq!(all(&world, ReportKind::Site, 0).opened, 1);
+        for metrics in [all(&world, ReportKind::Site, 0), all(&world, ReportKind::Agent, ANN)] {
+            assert_eq!((metrics.closed, metrics.unanswered, metrics.abandoned), (closed, closed, 0));
+        }
+    }
+}
+
+#[test]
 fn opening_moves_to_the_team_that_the_desk_chose() {
     let mut world = site(7);
     world.play(true, [(20, say(1, VISITOR, 1, "hello"))]);

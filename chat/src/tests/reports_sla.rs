@@ -150,8 +150,11 @@ fn counting_a_late_backlog_reads_only_what_a_checkpoint_wrote() {
     assert_eq!([breached_and_reads(&world), breached_and_reads(&world)], [(20, 21), (20, 0)]);
     world.play(false, [(2, close(1, VISITOR)), (59, say(1, VISITOR, 2, "again")), (59, say(2, VISITOR, 2, "hello?"))]);
     world.checkpoint();
-    // The new conversation is not late, so only the other one needs its counters.
-    assert_eq!([breached_and_reads(&world), breached_and_reads(&world)], [(19, 3), (19, 0)]);
+    // Only the two that have changed are read again, each with its counters.
+    assert_eq!([breached_and_reads(&world), breached_and_reads(&world)], [(19, 4), (19, 0)]);
+    // Changes in memory replace what is stored.
+    world.play(false, [(59, close(3, VISITOR)), (59, say(4, VISITOR, 2, "hello?"))]);
+    assert_eq!(breached_and_reads(&world).0, 18);
 }
 
 #[test]

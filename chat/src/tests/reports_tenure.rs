@@ -1,4 +1,4 @@
-//! Tests that an agent's statistics include only the time in which a conversation was theirs.
+//! Tests which durations and breaches count for an agent.
 
 use super::golden_side::stats_row;
 use super::reports::{act, agent, all};
@@ -52,8 +52,10 @@ fn transferred(version: u16, restarts: bool, assigned: u64) -> World {
 }
 
 #[test]
-fn agent_time_excludes_time_in_the_queue_or_with_a_colleague() {
-    for (version, ann, bob) in [(4, [4, 0, 0, 0], [0, 19, 19, 24]), (5, [0; 4], [0, 2, 2, 7])] {
+fn agent_time_is_the_customers_whole_wait_except_in_versions_5_and_6() {
+    for (version, ann, bob) in
+        [(4, [4, 0, 0, 0], [0, 19, 19, 24]), (5, [0; 4], [0, 2, 2, 7]), (7, [0; 4], [0, 19, 19, 24])]
+    {
         for restarts in [false, true] {
             let mut world = transferred(version, restarts, 5);
             world.play(restarts, [(20, say(1, agent(BOB), 1, "sorry")), (25, close(1, agent(BOB)))]);

@@ -39,6 +39,13 @@ impl MetaState {
         self.audit_queue.keys().map(|(chain, _)| *chain)
     }
 
+    /// For a restore: removes the changed values from an erased site's queued entries.
+    pub fn erase_queued_audit_values(&mut self, site: SiteId) {
+        for (_, row) in self.audit_queue.range_mut((site, 0)..=(site, u64::MAX)) {
+            row.act.remove_values();
+        }
+    }
+
     pub(super) fn queue_audit(&mut self, now_ms: u64, chain: SiteId, act: AuditAction) -> MetaReply {
         if !chat::fits_audit_limits(&act) {
             return refused("the audit entry is too large");
@@ -106,6 +113,18 @@ pub(crate) mod tests {
         assert_eq!(reloaded.queued_audit_chains().count(), 0);
         state.dequeue_audit(SITE, 7, DONE);
         assert!(state.queued_audit(SITE).map(|row| row.at_ms).eq([1]), "an earlier entry must stay");
+    }
+
+    #[test]
+    fn only_the_erased_sites_queued_entries_lose_their_values() {
+        let mut state = MetaState::default();
+        let logged = r#"/v1/canned/hi {"text":[null,"Hi"]}"#;
+        for site in [SITE, SiteId(2)] {
+            state.queue_audit(1, site, AuditAction { target: logged.into(), ..entry(7, DONE) });
+        }
+        state.erase_queued_audit_values(SITE);
+        let targets = [SITE, SiteId(2)].map(|site| state.queued_audit(site).next().unwrap().act.target.as_str());
+        assert_eq!(targets, ["/v1/canned/hi", logged]);
     }
 
     #[test]

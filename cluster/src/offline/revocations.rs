@@ -209,6 +209,23 @@ impl ShardBuilder {
         })
     }
 
+    /// Removes the changed values from an erased site's audit chain. Call it for the shard of the chain.
+    /// # Errors
+    /// `Shard` if a row cannot be decoded.
+    pub fn erase_audit_values(&mut self, site: SiteId, now_ms: u64) -> Result<(), OfflineError> {
+        let mut after = 0;
+        if !self.with_state(|state, _| Ok(Feature::AuditTexts.is_in(state.version())))? {
+            return Ok(());
+        }
+        loop {
+            let step = Command::EraseAuditValues { site, after };
+            match self.with_state(|state, rows| state.apply(rows, now_ms, step))?.reply {
+                chat::Reply::Audited { seq } if seq > after => after = seq,
+                _ => return Ok(()),
+            }
+        }
+    }
+
     /// Erases the site's sessions in this shard.
     /// # Errors
     /// `Shard` if a row cannot be decoded.

@@ -113,7 +113,9 @@ impl ShardBuilder {
             let Some(upto) = upto else { return Ok(outcome) };
             outcome = ErasureOutcome::Erased;
             if view.open.is_some() {
-                state.apply(&rows, now_ms, Command::Close { session, by: Party::System }).map_err(failed)?;
+                let reason = chat::ERASURE_REASON.to_owned();
+                let close = Command::CloseIfUnchanged { session, by: Party::System, seen: view.head, reason };
+                state.apply(&rows, now_ms, close).map_err(failed)?;
                 continue;
             }
             match state.apply(&rows, now_ms, Command::Erase { session, upto, forget: true }).map_err(failed)?.reply {

@@ -155,6 +155,42 @@ pub async fn add_to(
     Ok(())
 }
 
+/// The other sessions and threads of a sender's customer.
+#[derive(Debug, Default)]
+pub struct OtherSessions {
+    pub sessions: Vec<SessionId>,
+    /// Whether automatic texts may reveal what they hold.
+    pub is_disclosed: bool,
+}
+
+/// Reads up to `DIRECTORY_PAGE_MAX` threads of each of the customer's addresses. Anonymous chats cause no read.
+/// # Errors
+/// A shard has no leader.
+pub async fn other_sessions(
+    source: &impl CustomerSource,
+    site: SiteId,
+    session: SessionId,
+    own: &SessionDetails,
+) -> Result<OtherSessions, Error> {
+    if matches!(own.trust, Trust::Anonymous | Trust::Failed) {
+        return Ok(OtherSessions::default());
+    }
+    let Some(tree) = find_tree(source, site, session, proven_address(own)).await? else {
+        return Ok(OtherSessions::default());
+    };
+    let mut sessions = Vec::new();
+    for member in &tree.members {
+        sessions.push(member.session);
+        let query = DirectoryQuery::Threads { parent: member.session, after: None };
+        let reply = source.call_shard(Target::Desk(site), ShardCall::Directory { site, query }).await?;
+        if let ShardReply::Directory(DirectoryAnswer::Sessions(threads)) = reply {
+            sessions.extend(threads);
+        }
+    }
+    sessions.retain(|other| *other != session);
+    Ok(OtherSessions { sessions, is_disclosed: own.trust == Trust::Verified && !is_joined_by_chat(&tree) })
+}
+
 /// Updates the session's copy of the attributes that routes and bot conditions name.
 /// # Errors
 /// A shard has no leader.
@@ -257,10 +293,7 @@ async fn complete(
     if own.trust == Trust::Failed {
         return Ok(KnownCustomer::alone(own));
     }
-    // A token's address finds a customer only if the site has verified it.
-    let is_proven =
-        |address: &&SenderAddress| own.trust == Trust::Verified || !matches!(address, SenderAddress::User(_));
-    let tree = find_tree(source, site, session, own.address.as_ref().filter(is_proven)).await?;
+    let tree = find_tree(source, site, session, proven_address(own)).await?;
     // Only an agent links an anonymous visitor.
     let is_customer = |tree: &Tree| own.trust != Trust::Anonymous || tree.members.len() > 1 || tree.root() != session;
     let Some(tree) = tree.filter(is_customer) else { return Ok(KnownCustomer::alone(own)) };
@@ -277,6 +310,11 @@ async fn complete(
     let members: Vec<SessionDetails> = try_join_all(reads).await?.into_iter().flatten().collect();
     let known = KnownCustomer::linked(own, tree.root(), &members);
     Ok(if is_joined_by_chat(&tree) { known.undisclosed(own) } else { known })
+}
+
+/// A token's address finds a customer only if the site has verified it.
+fn proven_address(own: &SessionDetails) -> Option<&SenderAddress> {
+    own.address.as_ref().filter(|address| own.trust == Trust::Verified || !matches!(address, SenderAddress::User(_)))
 }
 
 /// Whether a chat has brought another member along to its user. A visitor could name anybody's address to an agent, and

@@ -8,8 +8,7 @@ use proto::log::command::{Event, EventBody, Party};
 use proto::model::channel::{ChannelLink, RATING_CHOICES};
 use std::sync::LazyLock;
 
-/// The reason of the close that precedes an erasure.
-pub const ERASURE_REASON: &str = "erasure";
+pub use chat::ERASURE_REASON;
 
 pub(crate) static CHOICES: LazyLock<[String; 5]> = LazyLock::new(|| RATING_CHOICES.map(String::from));
 

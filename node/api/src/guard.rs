@@ -84,6 +84,11 @@ impl Guard for SiteGuard {
         if is_report && let Err(shed) = shedding::admit(Work::Reports) {
             return Ok(request.into_response(Problem::from(shed).error_response()));
         }
+        let turn = if is_limited_read(route) { shedding::admit_read().await } else { Ok(None) };
+        let _turn = match turn {
+            Ok(turn) => turn,
+            Err(shed) => return Ok(request.into_response(Problem::from(shed).error_response())),
+        };
         let owner = (caller.site, if let Who::Agent { agent, .. } = caller.who { Some(agent) } else { None });
         body_budget::set_sender(request.request(), Sender::Member, Some(caller.site));
         let hash = caller.hash;
@@ -91,6 +96,16 @@ impl Guard for SiteGuard {
         request.extensions_mut().insert(caller);
         cpu_time::measure_future(owner, Box::pin(audit::run_middleware(&app, route, actor, &hash, request, next))).await
     }
+}
+
+/// Whether the route reads a list, a conversation or its side panel, which an overloaded node does only in turns. A
+/// canned reply is part of sending a message, and downloads have their own limits.
+fn is_limited_read(route: &Route<Access>) -> bool {
+    const SUBJECTS: [&str; 6] =
+        ["/v1/inbox", "/v1/tickets", "/v1/queue", "/v1/conversations", "/v1/customers", "/v1/visitors/online"];
+    !route.method.is_write()
+        && SUBJECTS.iter().any(|subject| route.path.starts_with(subject))
+        && !route.path.split('/').any(|part| matches!(part, "canned" | "transcript" | "export"))
 }
 
 fn denial(access: Access, who: &Who) -> String {
@@ -130,4 +145,30 @@ fn key_in_url(request: &ServiceRequest) -> Option<String> {
     let text = String::from_utf8(Base64::decode_vec(encoded).ok()?).ok()?;
     let (_, password) = text.split_once(':')?;
     password.starts_with(KEY_PREFIX).then(|| password.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lists_and_panes_are_limited_but_no_write_or_agent_state() {
+        let table = crate::table();
+        assert!(!table.iter().any(|route| route.method.is_write() && is_limited_read(route)));
+        for (path, is_limited) in [
+            ("/v1/inbox", true),
+            ("/v1/inbox/lines", true),
+            ("/v1/tickets", true),
+            ("/v1/conversations/{session}", true),
+            ("/v1/conversations/{session}/customer", true),
+            ("/v1/conversations/{session}/canned/{shortcut}", false),
+            ("/v1/customers/{session}/export/zip", false),
+            ("/v1/me", false),
+            ("/v1/me/seat", false),
+            ("/v1/events", false),
+        ] {
+            let route = table.iter().find(|route| route.path == path && !route.method.is_write()).unwrap();
+            assert_eq!(is_limited_read(route), is_limited, "{path}");
+        }
+    }
 }

@@ -40,7 +40,8 @@ async fn try_seed(bots: &Bots) -> Option<()> {
     let on_shop_pages =
         ConditionView { fact: "page".into(), is: None, starts_with: None, contains: Some(SHOP_PARAMETER.into()) };
     let settings = BotSettings {
-        display_name: "Shop assistant".into(),
+        // A name, because it is not translated.
+        display_name: "Moss".into(),
         threshold: THRESHOLD,
         when: vec![on_shop_pages],
         menu: MENU.map(str::to_owned).into(),

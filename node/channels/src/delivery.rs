@@ -7,7 +7,7 @@ use super::accounts::{self, LiveAccount};
 use super::mailer::sender::{self, EmailSender};
 use super::receive::{count, record};
 use super::transfers::Transfers;
-use super::{email, status};
+use super::{email, retries, status};
 use actix_web::web::Data;
 use channels::gate::{self, Decision, NextPart, Permit, Queue};
 use channels::inbound::Outcome;
@@ -136,9 +136,13 @@ impl Worker {
             Box::pin(email::wait_for_earlier_leader(&self.app, &account, self.session)).await;
         }
         let mut pause_ms = PAUSE_MS_MIN;
+        let retry = retries::Guard(self.session, task);
         while self.shard.serving() == Some(self.epoch) {
             match self.step(task).await {
-                Next::Continue => pause_ms = PAUSE_MS_MIN,
+                Next::Continue => {
+                    retry.clear();
+                    pause_ms = PAUSE_MS_MIN;
+                }
                 Next::Wait(pause) => tokio::time::sleep(pause).await,
                 Next::Retry(account, failure) => {
                     let retry_after = if let Failure::Retry(after, _) = failure { after } else { Duration::ZERO };
@@ -226,7 +230,10 @@ impl Worker {
             }
             Err(Failure::Refused(reason, detail)) => (reason, detail),
             Err(failure) if self.has_expired(retried_since_ms()) => (FailureReason::Expired, failure.to_string()),
-            Err(failure) => return Err(failure),
+            Err(failure) => {
+                retries::record_attempt(self.session, queued_send.seq, failure.to_string());
+                return Err(failure);
+            }
         };
         self.log(work, gate::failed(work, reason, detail.clone())).await;
         // The failure is recorded even if the account is turned off.

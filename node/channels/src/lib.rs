@@ -14,6 +14,7 @@ mod polling;
 mod proposals;
 mod receive;
 pub mod refusals;
+mod retries;
 mod site;
 pub mod status;
 mod transfers;

@@ -89,6 +89,7 @@ pub fn sent_text(
     let (name, mut paragraphs, mut subjects) = (site.sender(), texts::EARLIER.map(str::to_owned).to_vec(), Vec::new());
     for texts in texts::ALL {
         subjects.extend([texts.missed, texts.transcript].map(|start| format!("{start} {name}")));
+        paragraphs.extend([texts.question, texts.view_chat].map(str::to_owned));
         paragraphs.extend(
             [texts.missed_intro, texts.answer, texts.open_chat, texts.unsubscribe, texts.cut].map(str::to_owned),
         );

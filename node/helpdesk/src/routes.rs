@@ -7,6 +7,7 @@ use node_services::http::route::Route;
 pub fn routes() -> Vec<Route<Access>> {
     let subjects = [
         conversations::reads::routes(),
+        conversations::pane::routes(),
         conversations::inbox::routes(),
         conversations::counts::routes(),
         conversations::export::routes(),

@@ -2,13 +2,12 @@
 //! Invariant: a result belongs to the requesting site, and its text is the current one in the serving shard. So a
 //! recalled or erased text is never found, even if the index has not processed the change yet.
 
-use super::changes::{is_undone, with_file_names};
+use super::changes::{body_of, is_undone, with_file_names};
 use super::collect::Candidate;
 use super::index::{IndexError, Search};
 use super::query::ParsedQuery;
-use super::snippet::snippet;
+use super::snippet::{snippet, snippet_beside};
 use crate::searchable::SearchableIndex;
-use chat::text::is_same;
 use chat::{ApplyError, Rows, SessionView};
 use cluster::shard::Shard;
 use proto::ids::SessionId;
@@ -49,7 +48,7 @@ pub async fn answer(
     let Some(searchable) = searchable else { return BUSY };
     let Some((index, known)) = searchable.index() else { return BUSY };
     let limit = request.limit.clamp(1, HITS_MAX) as usize;
-    let candidates_max = if has_conversation_filters(request) { CANDIDATES_MAX } else { limit + EXTRA_CANDIDATES };
+    let candidates_max = if request.has_conversation_filters() { CANDIDATES_MAX } else { limit + EXTRA_CANDIDATES };
     let Ok(Ok(permit)) = tokio::time::timeout(WAIT_MAX, permits.acquire()).await else { return BUSY };
     let for_index = request.clone();
     let found = cluster::blocking(move || {
@@ -76,7 +75,9 @@ pub async fn answer(
     };
     drop(permit);
     let has_more = found.len() > candidates_max;
-    let mut page = CandidateFilter { request, limit, known: BTreeMap::new(), hits: Vec::new(), at: None, done: 0 };
+    let needs_bodies = wanted.as_ref().is_some_and(ParsedQuery::has_several_parts);
+    let mut page =
+        CandidateFilter { request, limit, needs_bodies, known: BTreeMap::new(), hits: Vec::new(), at: None, done: 0 };
     // This read confirms leadership. The reads below follow immediately, so they need no confirmation of their own.
     if let Err(reply) = shard.read(|_, _| ()).await {
         return reply;
@@ -94,12 +95,9 @@ pub async fn answer(
     let next = page.at.filter(|_| has_more || stopped_early);
     let hits = page.hits;
     let shown = cluster::blocking(move || {
-        // An erasure rewrites headers in place, so the index may still have words that a text has lost.
-        let matches =
-            |text: &String| !text.is_empty() && wanted.as_ref().is_none_or(|wanted| wanted.has_words_in(text));
         let show = |(hit, texts): (SearchHit, Texts)| {
-            let text = texts.into_iter().find(matches)?;
-            Some(SearchHit { snippet: snippet(&text, wanted.as_ref()), ..hit })
+            let snippet = texts.snippet(wanted.as_ref())?;
+            Some(SearchHit { snippet, ..hit })
         };
         hits.into_iter().filter_map(show).collect()
     });
@@ -109,8 +107,23 @@ pub async fn answer(
     }
 }
 
-/// A message's text, and that text with the names of its files. The snippet is from the first that matches.
-type Texts = [String; 2];
+/// The current texts of a result.
+struct Texts {
+    text: String,
+    /// `text` with the names of the message's files.
+    with_files: String,
+    /// If `text` is an email's headers, the body that may have the other words. Otherwise empty.
+    email_body: String,
+}
+
+impl Texts {
+    /// The snippet of the first text that matches.
+    fn snippet(&self, wanted: Option<&ParsedQuery>) -> Option<Vec<(String, bool)>> {
+        snippet(&self.text, wanted)
+            .or_else(|| snippet(&self.with_files, wanted))
+            .or_else(|| snippet_beside(&self.email_body, &self.text, wanted))
+    }
+}
 
 fn failed(shard: &Shard, error: &dyn std::fmt::Display) -> ShardReply {
     metrics::counter!("chat_search_errors_total").increment(1);
@@ -118,19 +131,12 @@ fn failed(shard: &Shard, error: &dyn std::fmt::Display) -> ShardReply {
     BUSY
 }
 
-fn has_conversation_filters(request: &SearchRequest) -> bool {
-    request.agent.is_some()
-        || request.team.is_some()
-        || request.label.is_some()
-        || request.standing.is_some()
-        || request.rating.is_some()
-        || request.channel.is_some()
-}
-
 /// Reads the candidates from the shard, and keeps those that still match.
 struct CandidateFilter<'a> {
     request: &'a SearchRequest,
     limit: usize,
+    /// Whether headers can match together with their email's body.
+    needs_bodies: bool,
     /// The sessions read so far; `None` for one that the filters exclude.
     known: BTreeMap<SessionId, Option<SessionView>>,
     /// The results, each with its whole text.
@@ -176,7 +182,7 @@ impl CandidateFilter<'_> {
         let view = match self.known.get(&session) {
             Some(view) => view,
             None => {
-                let view = state.session(rows, session)?.filter(|view| self.matches_filters(view));
+                let view = state.searched_session(rows, session, self.request)?;
                 self.known.entry(session).or_insert(view)
             }
         };
@@ -196,6 +202,10 @@ impl CandidateFilter<'_> {
         if with_files.is_empty() {
             return Ok(None);
         }
+        let email_body = match &message.body {
+            EventBody::Headers(email) if self.needs_bodies => body_of(state, rows, session, email)?,
+            _ => String::new(),
+        };
         let hit = SearchHit {
             place: found.place,
             visitor: view.visitor,
@@ -206,19 +216,7 @@ impl CandidateFilter<'_> {
             labels: view.labels.clone(),
             snippet: Vec::new(),
         };
-        Ok(Some((hit, [text, with_files])))
-    }
-
-    fn matches_filters(&self, view: &SessionView) -> bool {
-        let SearchRequest { site, agent, team, label, standing: wanted, rating, channel, .. } = self.request;
-        let assignee = view.open.map_or(view.last_agent, |open| open.agent);
-        view.site == *site
-            && agent.is_none_or(|agent| assignee == Some(agent))
-            && team.is_none_or(|team| view.team == Some(team))
-            && label.as_ref().is_none_or(|label| view.labels.iter().any(|known| is_same(known, label)))
-            && wanted.is_none_or(|wanted| view.standing == wanted)
-            && rating.is_none_or(|(low, high)| view.rating.is_some_and(|(_, score)| (low..=high).contains(&score)))
-            && channel.is_none_or(|channel| view.channel == channel)
+        Ok(Some((hit, Texts { text, with_files, email_body })))
     }
 }
 

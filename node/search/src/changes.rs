@@ -2,7 +2,7 @@
 
 use super::index::{Change, IndexError};
 use super::schema::IndexedMessage;
-use chat::limits::ERASE_EVENTS_MAX;
+use chat::limits::{EMAIL_PARTS_MAX, ERASE_EVENTS_MAX};
 use chat::{ApplyError, Rows};
 use cluster::shard::Shard;
 use proto::ids::{SessionId, SiteId};
@@ -14,8 +14,8 @@ use proto::model::thread::HeadersEvent;
 use proto::peer::search::{SaidBy, SearchPosition};
 use std::sync::Arc;
 
-/// How many events after a reply can hold its headers.
-const HEADERS_SCAN_MAX: u64 = 4;
+/// How many events after an email's first message can hold its headers.
+const HEADERS_SCAN_MAX: u64 = EMAIL_PARTS_MAX as u64 + 4;
 
 /// Appends the changes for an event that is newer than all indexed texts of its session.
 pub fn push_changes(
@@ -26,7 +26,8 @@ pub fn push_changes(
     event: &Event,
 ) -> Result<(), IndexError> {
     let put = |place: SearchPosition, by, text: &str, replaces_existing| {
-        let message = IndexedMessage { site, place, text_seq: event.seq, by, text: text.to_owned().into() };
+        let text = text.to_owned().into();
+        let message = IndexedMessage { site, place, text_seq: event.seq, by, text, email_body: String::new() };
         Change::Put { message, replaces_existing }
     };
     let place = SearchPosition { ts_ms: event.ts_ms, session, seq: event.seq };
@@ -50,9 +51,7 @@ pub fn push_changes(
             read_again(shard, site, session, seq)?
         }
         EventBody::Act { from, act: Act::Recall { seq }, .. } => {
-            changes.extend(
-                also_recalled(shard, session, *from, *seq)?.into_iter().map(|seq| Change::Remove { session, seq }),
-            );
+            push_also_recalled(changes, shard, site, session, *from, *seq)?;
             Change::Remove { session, seq: *seq }
         }
         EventBody::Act { from, act: Act::Edit { seq, text }, .. } => {
@@ -69,10 +68,8 @@ pub fn push_changes(
         }
         // Filtered emails are not searched.
         EventBody::Headers(email) if email.of > 0 => {
-            if shard.peek_blocking(|state, rows| is_undone(state, rows, session, email)).map_err(unreadable)? {
-                return Ok(());
-            }
-            put(place, author_of(email.from), &email.headers.search_text(), false)
+            let Some(message) = indexed_headers(shard, site, place, email)? else { return Ok(()) };
+            Change::Put { message, replaces_existing: false }
         }
         EventBody::Gone => Change::Remove { session, seq: event.seq },
         // All events before this one were erased.
@@ -116,19 +113,49 @@ fn has_signature(body: &EventBody) -> bool {
 fn read_again(shard: &Shard, site: SiteId, session: SessionId, seq: u64) -> Result<Change, IndexError> {
     let event = shard.peek_blocking(|state, rows| state.event(rows, session, seq)).map_err(unreadable)?;
     let Some(event) = event else { return Ok(Change::Remove { session, seq }) };
-    let (by, text) = match (&event.body, event.body.act()) {
-        (EventBody::Headers(email), _) if email.of > 0 && !email.headers.is_cleared() => {
-            (author_of(email.from), email.headers.search_text())
-        }
-        (body, Some((_, Act::Note { text, .. }))) => (SaidBy::Note, with_file_names(text, body)),
-        _ => return Ok(Change::Remove { session, seq }),
-    };
-    if text.is_empty() {
-        return Ok(Change::Remove { session, seq });
-    }
     let place = SearchPosition { ts_ms: event.ts_ms, session, seq };
-    let message = IndexedMessage { site, place, text_seq: seq, by, text: text.into() };
-    Ok(Change::Put { message, replaces_existing: true })
+    let message = match (&event.body, event.body.act()) {
+        (EventBody::Headers(email), _) if email.of > 0 => indexed_headers(shard, site, place, email)?,
+        (body, Some((_, Act::Note { text, .. }))) => {
+            let text = with_file_names(text, body).into();
+            Some(IndexedMessage { site, place, text_seq: seq, by: SaidBy::Note, text, email_body: String::new() })
+        }
+        _ => None,
+    };
+    Ok(match message.filter(|message| !message.text.is_empty()) {
+        Some(message) => Change::Put { message, replaces_existing: true },
+        None => Change::Remove { session, seq },
+    })
+}
+
+/// The document of an email's headers, unless they were cleared or undone.
+fn indexed_headers(
+    shard: &Shard,
+    site: SiteId,
+    place: SearchPosition,
+    email: &HeadersEvent,
+) -> Result<Option<IndexedMessage<'static>>, IndexError> {
+    let body = shard.peek_blocking(|state, rows| {
+        if email.headers.is_cleared() || is_undone(state, rows, place.session, email)? {
+            return Ok(None);
+        }
+        body_of(state, rows, place.session, email).map(Some)
+    });
+    let Some(email_body) = body.map_err(unreadable)? else { return Ok(None) };
+    let text = email.headers.search_text().into();
+    Ok(Some(IndexedMessage { site, place, text_seq: place.seq, by: author_of(email.from), text, email_body }))
+}
+
+/// The text and the file names of an email's first message. Empty if it was recalled or erased.
+pub(crate) fn body_of(
+    state: &chat::Shard,
+    rows: &dyn Rows,
+    session: SessionId,
+    email: &HeadersEvent,
+) -> Result<String, ApplyError> {
+    let Some(event) = state.event(rows, session, email.of)? else { return Ok(String::new()) };
+    let EventBody::Message { text, .. } = &event.body else { return Ok(String::new()) };
+    Ok(with_file_names(text, &event.body))
 }
 
 /// Whether these are the headers of a reply that was recalled. A visitor's email can be empty anyway.
@@ -144,40 +171,38 @@ pub(crate) fn is_undone(
     Ok(state.event(rows, session, email.of)?.is_some_and(|event| chat::is_recalled(&event.body)))
 }
 
-/// The seq of the event with the headers of the email at `of`, if a recall clears them. A visitor's stay, unless their
-/// author was erased.
-fn cleared_headers_seq(
-    state: &chat::Shard,
-    rows: &dyn Rows,
-    session: SessionId,
-    of: u64,
-) -> Result<Option<u64>, ApplyError> {
+/// The seq of the event with the headers of the email that the message at `of` is a part of.
+fn headers_seq(state: &chat::Shard, rows: &dyn Rows, session: SessionId, of: u64) -> Result<Option<u64>, ApplyError> {
     for seq in of + 1..=of + HEADERS_SCAN_MAX {
         let Some(event) = state.event(rows, session, seq)? else { break };
-        if let EventBody::Headers(email) = &event.body
-            // The headers of an email with many parts are near only its last one.
-            && (email.of == of || email.last == of && email.headers.is_cleared())
-        {
-            return Ok((email.from != Party::Visitor || email.headers.is_cleared()).then_some(seq));
+        if let EventBody::Headers(email) = &event.body {
+            return Ok((email.of..=email.last).contains(&of).then_some(seq));
         }
     }
     Ok(None)
 }
 
-/// The other indexed events that a recall of the message at `of` clears: its headers, and the notes that quote a
-/// visitor's email.
-fn also_recalled(shard: &Shard, session: SessionId, from: Party, of: u64) -> Result<Vec<u64>, IndexError> {
-    let found = shard.peek_blocking(|state, rows| {
-        let mut seqs = Vec::from_iter(cleared_headers_seq(state, rows, session, of)?);
-        if from != Party::Visitor {
-            return Ok(seqs);
-        }
-        for (device, cid) in [(DEVICE_EMAIL, chat::omission_note_cid(of)), (DEVICE, chat::trimmed_note_cid(of))] {
-            seqs.extend(state.find_sent(rows, session, Party::System, device, 0, &cid)?.map(|(seq, _)| seq));
-        }
-        Ok(seqs)
-    });
-    found.map_err(unreadable)
+/// Appends the other changes for a recall of the message at `of`. Its headers lose its words, or are removed if they
+/// were cleared. The notes that quote a visitor's email are removed.
+fn push_also_recalled(
+    changes: &mut Vec<Change>,
+    shard: &Shard,
+    site: SiteId,
+    session: SessionId,
+    from: Party,
+    of: u64,
+) -> Result<(), IndexError> {
+    if let Some(seq) = shard.peek_blocking(|state, rows| headers_seq(state, rows, session, of)).map_err(unreadable)? {
+        changes.push(read_again(shard, site, session, seq)?);
+    }
+    if from != Party::Visitor {
+        return Ok(());
+    }
+    for (device, cid) in [(DEVICE_EMAIL, chat::omission_note_cid(of)), (DEVICE, chat::trimmed_note_cid(of))] {
+        let note = shard.peek_blocking(|state, rows| state.find_sent(rows, session, Party::System, device, 0, &cid));
+        changes.extend(note.map_err(unreadable)?.map(|(seq, _)| Change::Remove { session, seq }));
+    }
+    Ok(())
 }
 
 pub fn unreadable(error: ApplyError) -> IndexError {

@@ -244,10 +244,12 @@ impl Index {
     /// Whether the files contain a word of a site, even if searches no longer find it.
     #[cfg(test)]
     pub fn holds(&self, site: SiteId, word: &str) -> bool {
-        let term = self.fields.word(site, word);
+        let terms = [self.fields.word(site, word), self.fields.email_body_word(site, word)];
         self.reader.searcher().segment_readers().iter().any(|segment| {
-            let words = segment.inverted_index(term.field()).unwrap();
-            words.terms().get(term.serialized_value_bytes()).unwrap().is_some()
+            terms.iter().any(|term| {
+                let words = segment.inverted_index(term.field()).unwrap();
+                words.terms().get(term.serialized_value_bytes()).unwrap().is_some()
+            })
         })
     }
 }

@@ -1,6 +1,7 @@
 //! Tests of an indexer that follows a running replica.
 
 mod deferred_commits;
+mod emails;
 
 use super::index::{Index, Progress};
 use super::tests::{SITE, found};

@@ -2,10 +2,11 @@
 //! Invariant: every condition contains the site, so that texts of other sites cannot be found.
 
 use super::schema::Fields;
-use super::words::{Word, spellings, words_of_query, words_of_text};
+use super::words::{Word, spellings, words_of_query};
 use proto::ids::SiteId;
 use std::collections::BTreeSet;
-use tantivy::query::{BooleanQuery, PhraseQuery, Query, TermQuery};
+use tantivy::Term;
+use tantivy::query::{BooleanQuery, Occur, PhraseQuery, Query, TermQuery};
 use tantivy::schema::IndexRecordOption;
 
 /// The maximum length of a search text, in bytes.
@@ -68,10 +69,14 @@ impl ParsedQuery {
         }
     }
 
-    /// Whether a text has the words of every part, in any order.
-    pub(crate) fn has_words_in(&self, text: &str) -> bool {
-        let known: BTreeSet<String> = words_of_text(text).into_iter().map(|word| word.text).collect();
-        let is_known = |word: &Word| known.contains(&word.text);
+    /// Whether an email can match with some parts in its headers and the others in its body.
+    pub(crate) fn has_several_parts(&self) -> bool {
+        self.parts.len() > 1
+    }
+
+    /// Whether the words of a text include those of every part, in any order.
+    pub(crate) fn has_words_in(&self, words: &[Word]) -> bool {
+        let is_known = |word: &Word| words.iter().any(|known| known.text == word.text);
         self.parts.iter().all(|part| part.spellings.iter().any(is_known) || part.phrase.iter().all(is_known))
     }
 
@@ -87,15 +92,34 @@ pub fn query(fields: &Fields, site: SiteId, wanted: Option<&ParsedQuery>) -> Box
     let Some(wanted) = wanted else {
         return Box::new(TermQuery::new(fields.site(site), IndexRecordOption::Basic));
     };
-    let part_query = |part: &Part| -> Box<dyn Query> {
-        let exact = phrase_query(fields, site, &part.phrase);
-        if part.spellings.is_empty() {
-            return exact;
-        }
-        let others = part.spellings.iter().map(|word| phrase_query(fields, site, std::slice::from_ref(word)));
-        Box::new(BooleanQuery::union(others.chain([exact]).collect()))
-    };
-    all_of(wanted.parts.iter().map(part_query).collect())
+    let in_text = |part: &Part| part_query(part, &|word| fields.word(site, word));
+    let whole_text = all_of(wanted.parts.iter().map(in_text).collect());
+    if !wanted.has_several_parts() {
+        return whole_text;
+    }
+    let in_body = |part: &Part| part_query(part, &|word| fields.email_body_word(site, word));
+    let in_either = |part: &Part| any_of(vec![in_text(part), in_body(part)]);
+    let across_email = BooleanQuery::new(vec![
+        // This skips all documents that are not headers.
+        (Occur::Must, any_of(wanted.parts.iter().map(in_body).collect())),
+        (Occur::Must, all_of(wanted.parts.iter().map(in_either).collect())),
+        // A body that has all parts is already found by its own document.
+        (Occur::MustNot, all_of(wanted.parts.iter().map(in_body).collect())),
+    ]);
+    any_of(vec![whole_text, Box::new(across_email)])
+}
+
+fn part_query(part: &Part, term: &dyn Fn(&str) -> Term) -> Box<dyn Query> {
+    let exact = phrase_query(&part.phrase, term);
+    if part.spellings.is_empty() {
+        return exact;
+    }
+    let others = part.spellings.iter().map(|word| phrase_query(std::slice::from_ref(word), term));
+    any_of(others.chain([exact]).collect())
+}
+
+fn any_of(parts: Vec<Box<dyn Query>>) -> Box<dyn Query> {
+    Box::new(BooleanQuery::union(parts))
 }
 
 fn all_of(mut parts: Vec<Box<dyn Query>>) -> Box<dyn Query> {
@@ -105,18 +129,19 @@ fn all_of(mut parts: Vec<Box<dyn Query>>) -> Box<dyn Query> {
     }
 }
 
-fn phrase_query(fields: &Fields, site: SiteId, phrase: &[Word]) -> Box<dyn Query> {
+fn phrase_query(phrase: &[Word], term: &dyn Fn(&str) -> Term) -> Box<dyn Query> {
     let (first, rest) = phrase.split_first().expect("a phrase has words");
     if rest.is_empty() {
-        return Box::new(TermQuery::new(fields.word(site, &first.text), IndexRecordOption::Basic));
+        return Box::new(TermQuery::new(term(&first.text), IndexRecordOption::Basic));
     }
-    let at = |word: &Word| (word.at - first.at, fields.word(site, &word.text));
+    let at = |word: &Word| (word.at - first.at, term(&word.text));
     Box::new(PhraseQuery::new_with_offset(phrase.iter().map(at).collect()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::words::words_of_text;
 
     fn phrases(text: &str) -> Vec<Vec<String>> {
         let wanted = ParsedQuery::read(text).unwrap().unwrap();
@@ -139,7 +164,8 @@ mod tests {
 
     #[test]
     fn text_that_has_lost_a_word_no_longer_matches() {
-        let matches = |query: &str, text: &str| ParsedQuery::read(query).unwrap().unwrap().has_words_in(text);
+        let matches =
+            |query: &str, text: &str| ParsedQuery::read(query).unwrap().unwrap().has_words_in(&words_of_text(text));
         assert!(matches("doors quill", "Door\nQuill mia@example.org"));
         assert!(!matches("doors quill", "Door\nKim kim@example.org"));
         assert!(matches("退款", "申请退款") && matches("0170 1234567", "call 01701234567"));

@@ -32,6 +32,8 @@ pub struct IndexedMessage<'a> {
     pub text_seq: u64,
     pub by: SaidBy,
     pub text: Cow<'a, str>,
+    /// If `text` is an email's headers, the email's first message, which also has a document of its own. Otherwise empty.
+    pub email_body: String,
 }
 
 /// The fields of every index.
@@ -39,6 +41,7 @@ pub struct IndexedMessage<'a> {
 pub struct Fields {
     pub schema: Schema,
     words: Field,
+    email_body: Field,
     site: Field,
     /// The bytes of session and seq.
     place: Field,
@@ -58,23 +61,26 @@ impl Fields {
             .set_index_option(IndexRecordOption::WithFreqsAndPositions)
             .set_fieldnorms(false)
             .set_tokenizer(word_list::TOKENIZER);
-        let words = schema.add_text_field("words", TextOptions::default().set_indexing_options(positions));
+        let text = TextOptions::default().set_indexing_options(positions);
+        let words = schema.add_text_field("words", text.clone());
+        let email_body = schema.add_text_field("email_body", text);
         let site = schema.add_u64_field("site", INDEXED);
         let place = schema.add_bytes_field("place", INDEXED);
         let session = schema.add_bytes_field("session", INDEXED);
         let [order, session_high, session_low, seq, text_seq, by] =
             [ORDER, SESSION_HIGH, SESSION_LOW, SEQ, TEXT_SEQ, BY].map(|name| schema.add_u64_field(name, FAST));
         let schema = schema.build();
-        Fields { schema, words, site, place, session, order, session_high, session_low, seq, text_seq, by }
+        Fields { schema, words, email_body, site, place, session, order, session_high, session_low, seq, text_seq, by }
     }
 
     pub fn document(&self, message: &IndexedMessage<'_>) -> TantivyDocument {
         let SearchPosition { session, seq, .. } = message.place;
         let mut document = TantivyDocument::new();
-        document.add_text(
-            self.words,
-            word_list::encode(&with_site_prefix(message.site, ""), &words_of_text(&message.text)),
-        );
+        let prefix = with_site_prefix(message.site, "");
+        document.add_text(self.words, word_list::encode(&prefix, &words_of_text(&message.text)));
+        if !message.email_body.is_empty() {
+            document.add_text(self.email_body, word_list::encode(&prefix, &words_of_text(&message.email_body)));
+        }
         document.add_u64(self.site, message.site.0.into());
         document.add_bytes(self.place, &place_key(session, seq));
         document.add_bytes(self.session, &session.0.to_be_bytes());
@@ -89,6 +95,10 @@ impl Fields {
 
     pub fn word(&self, site: SiteId, word: &str) -> Term {
         Term::from_field_text(self.words, &with_site_prefix(site, word))
+    }
+
+    pub fn email_body_word(&self, site: SiteId, word: &str) -> Term {
+        Term::from_field_text(self.email_body, &with_site_prefix(site, word))
     }
 
     pub fn site(&self, site: SiteId) -> Term {

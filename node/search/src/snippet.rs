@@ -10,9 +10,21 @@ const CHARS_BEFORE_MAX: usize = 40;
 /// Marks where the text was truncated.
 const ELLIPSIS: &str = "…";
 
-/// A snippet around the first match, in parts. `true` marks a part that matches.
-pub fn snippet(text: &str, parsed: Option<&ParsedQuery>) -> Vec<(String, bool)> {
-    let found = parsed.map(|parsed| found(text, parsed)).unwrap_or_default();
+/// A snippet around the first match, in parts. `true` marks a part that matches. Returns `None` if the text is empty or
+/// lacks a word: an erasure rewrites headers in place, so the index may still have words that a text has lost.
+pub fn snippet(text: &str, parsed: Option<&ParsedQuery>) -> Option<Vec<(String, bool)>> {
+    snippet_beside(text, "", parsed)
+}
+
+/// Like `snippet`, but the text may lack the words that are in `headers`.
+pub fn snippet_beside(text: &str, headers: &str, parsed: Option<&ParsedQuery>) -> Option<Vec<(String, bool)>> {
+    if text.is_empty() {
+        return None;
+    }
+    let found = match parsed {
+        Some(parsed) => found(text, headers, parsed)?,
+        None => Vec::new(),
+    };
     let (from, to) = snippet_range(text, found.first().map_or(0, |(from, _)| *from));
     let mut parts = Parts::default();
     if from > 0 {
@@ -29,7 +41,7 @@ pub fn snippet(text: &str, parsed: Option<&ParsedQuery>) -> Vec<(String, bool)> 
     if to < text.len() {
         parts.push(ELLIPSIS, false);
     }
-    parts.0
+    Some(parts.0)
 }
 
 #[derive(Default)]
@@ -45,14 +57,18 @@ impl Parts {
     }
 }
 
-/// The byte ranges of the matching words, in ascending order and without overlaps.
-fn found(text: &str, parsed: &ParsedQuery) -> Vec<(usize, usize)> {
+/// The byte ranges of the matching words, in ascending order and without overlaps. `None`: both texts lack a word.
+fn found(text: &str, headers: &str, parsed: &ParsedQuery) -> Option<Vec<(usize, usize)>> {
+    let mut all = words_of_text(text);
+    let own_len = all.len();
+    all.extend(words_of_text(headers));
+    if !parsed.has_words_in(&all) {
+        return None;
+    }
+    all.truncate(own_len);
     let words = parsed.words();
-    let mut ranges: Vec<(usize, usize)> = words_of_text(text)
-        .into_iter()
-        .filter(|word| words.contains(word.text.as_str()))
-        .map(|word| (word.from, word.to))
-        .collect();
+    let mut ranges: Vec<(usize, usize)> =
+        all.into_iter().filter(|word| words.contains(word.text.as_str())).map(|word| (word.from, word.to)).collect();
     ranges.sort_unstable();
     let mut merged: Vec<(usize, usize)> = Vec::new();
     for (from, to) in ranges {
@@ -61,7 +77,7 @@ fn found(text: &str, parsed: &ParsedQuery) -> Vec<(usize, usize)> {
             _ => merged.push((from, to)),
         }
     }
-    merged
+    Some(merged)
 }
 
 /// The byte range of the snippet that contains the byte `first`.
@@ -77,7 +93,7 @@ mod tests {
     use super::*;
 
     fn snippet_for(text: &str, query: &str) -> Vec<(String, bool)> {
-        snippet(text, ParsedQuery::read(query).unwrap().as_ref())
+        snippet(text, ParsedQuery::read(query).unwrap().as_ref()).unwrap()
     }
 
     fn part(text: &str, is_found: bool) -> (String, bool) {
@@ -93,7 +109,12 @@ mod tests {
         assert_eq!(snippet_for("申请退款", "\"申请退款\""), [part("申请退款", true)], "adjacent matches merge");
         assert_eq!(snippet_for("<b>退款</b>", "退款"), [part("<b>", false), part("退款", true), part("</b>", false)]);
         assert_eq!(snippet_for("whatever", ""), [part("whatever", false)]);
-        assert_eq!(snippet_for("", "x"), []);
+    }
+
+    #[test]
+    fn text_that_is_empty_or_lacks_a_word_has_no_snippet() {
+        assert_eq!(snippet("", None), None);
+        assert_eq!(snippet("a parcel", ParsedQuery::read("lost parcel").unwrap().as_ref()), None);
     }
 
     #[test]

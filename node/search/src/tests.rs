@@ -18,7 +18,7 @@ const DONE: Progress = Progress::Feed { after: 9, again: 0 };
 
 fn message(site: SiteId, session: u128, seq: u64, text: &str) -> IndexedMessage<'_> {
     let place = SearchPosition { ts_ms: 1_000 * seq, session: SessionId(session << 100), seq };
-    IndexedMessage { site, place, text_seq: seq, by: SaidBy::Visitor, text: text.into() }
+    IndexedMessage { site, place, text_seq: seq, by: SaidBy::Visitor, text: text.into(), email_body: String::new() }
 }
 
 fn search<'a>(wanted: Option<&'a ParsedQuery>, site: SiteId) -> Search<'a> {
@@ -127,7 +127,10 @@ fn identifiers_are_found_however_they_are_typed() {
     for (seq, (text, typed)) in (1_u64..).zip(cases) {
         for typed in typed {
             assert_eq!(found(&index, SITE, typed), [seq], "{typed}");
-            assert!(ParsedQuery::read(typed).unwrap().unwrap().has_words_in(text), "{typed}");
+            assert!(
+                ParsedQuery::read(typed).unwrap().unwrap().has_words_in(&crate::words::words_of_text(text)),
+                "{typed}"
+            );
         }
     }
     for other in ["XY10442", "ORD-7781", "+86 139 0013 8000"] {
@@ -168,10 +171,7 @@ fn pages_return_each_match_once_newest_first() {
     for part in all.chunks(250) {
         for place in part {
             writer
-                .put(
-                    &IndexedMessage { site: SITE, place: *place, text_seq: 1, by: SaidBy::Agent, text: "x".into() },
-                    false,
-                )
+                .put(&IndexedMessage { place: *place, by: SaidBy::Agent, ..message(SITE, 1, 1, "x") }, false)
                 .unwrap();
         }
         commit(&index, &mut writer, DONE);

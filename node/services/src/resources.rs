@@ -2,6 +2,7 @@
 //! Invariant: entries that this build cannot read are left out, and not changed.
 
 use crate::app::App;
+use crate::http::changes;
 use crate::http::updates::{conflict, retry_on_conflict};
 use node_base::http::problem::Problem;
 use node_sockets::calls::ask::{ask_within, leader_of};
@@ -93,17 +94,30 @@ pub async fn put<T: Serialize>(
     if kind == ItemKind::Blocked
         && let Ok(stored) = blocked_name(app, site, &name).await
     {
+        let before = if stored.is_some() { items(app, site, kind).await? } else { Vec::new() };
         let name = stored.unwrap_or(name);
+        record_change(kind, &name, &before, value);
         return write(app, site, kind, name.clone(), text).await.map(|()| name);
     }
     let stored = remove_orphans(app, site, kind, chat::resource_owner(kind, &name)).await?;
     let name =
         chat::text::find_name(stored.iter().map(|item| item.name.as_str()), &name).map_or(name.clone(), str::to_owned);
+    record_change(kind, &name, &stored, value);
     if let Some(text) = text.clone() {
         let item = Item { name: name.clone(), text };
         chat::check_personal_limits(app.cluster.version(), kind, &stored, &item).map_err(Problem::refused)?;
     }
     write(app, site, kind, name.clone(), text).await.map(|()| name)
+}
+
+/// Reports a change of what a team shares to the audit log. An agent's own entries are private.
+fn record_change<T: Serialize>(kind: ItemKind, name: &str, stored: &[Item], value: Option<&T>) {
+    let is_logged =
+        matches!(kind, ItemKind::Canned | ItemKind::Macro | ItemKind::Blocked | ItemKind::Trigger | ItemKind::Label);
+    if is_logged && chat::resource_owner(kind, name).is_none() {
+        let before = stored.iter().find(|item| item.name == name);
+        changes::record(&before.and_then(|item| serde_json::from_str::<serde_json::Value>(&item.text).ok()), &value);
+    }
 }
 
 /// Stores what `change` makes of an entry, which is `None` if it is new. If another request changes the entry in the
@@ -198,7 +212,7 @@ async fn remove_orphans(
 /// # Errors
 /// The shard of the site's desk has no leader.
 pub async fn remove_all(app: &App, site: SiteId) -> Result<(), Problem> {
-    for kind in ItemKind::ALL {
+    for kind in ItemKind::ALL.into_iter().filter(|kind| kind.version() <= app.cluster.version()) {
         remove_where(app, site, kind, |_| true).await?;
     }
     Ok(())

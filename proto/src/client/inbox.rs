@@ -76,4 +76,8 @@ pub struct InboxLine {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(nullable = false))]
     pub left_ms: Option<u64>,
+    /// When the last message was stored, in milliseconds since the Unix epoch. Omitted if the message is archived.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub message_ms: Option<u64>,
 }

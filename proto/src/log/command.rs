@@ -313,6 +313,9 @@ pub enum Command {
     SetOfflineSites { sites: Vec<SiteId> },
     /// Stores whether the address with this hash has unsubscribed from the site's emails. Idempotent. Version 7.
     SetSubscription { site: SiteId, address: u128, is_unsubscribed: bool },
+    /// Removes the changed values from some entries of an erased site's audit chain, and hashes them again. Repeat it
+    /// from `after` 0 with each returned seq, until that no longer grows. Idempotent. Version 7.
+    EraseAuditValues { site: SiteId, after: u64 },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -334,6 +337,10 @@ impl Command {
                 Feature::ParticipantEmails.since()
             }
             Command::Handoff { reason: HandoffReason::NeedsAgent, .. } => Feature::OpenThreads.since(),
+            Command::EraseAuditValues { .. } => Feature::AuditTexts.since(),
+            Command::PutResource { kind, .. }
+            | Command::PutResources { kind, .. }
+            | Command::ReplaceResources { kind, .. } => kind.version(),
             Command::Customer { change, .. } if change.needs_claims() => Feature::Claims.since(),
             Command::OpenSession { .. }
             | Command::Send { .. }
@@ -362,7 +369,6 @@ impl Command {
             | Command::SetOpenState { .. }
             | Command::DismissMention { .. }
             | Command::Webhook { .. }
-            | Command::PutResource { .. }
             | Command::Block { .. }
             | Command::RejectSend { .. }
             | Command::Erase { .. }
@@ -381,7 +387,6 @@ impl Command {
             | Command::SendOpening { .. }
             | Command::BotAnswer { .. }
             | Command::Handoff { .. }
-            | Command::PutResources { .. }
             | Command::CountTokens { .. }
             | Command::SetSla { .. }
             | Command::VisitorLeft { .. }
@@ -401,7 +406,6 @@ impl Command {
             | Command::Ticket { .. }
             | Command::SetSiteSla { .. }
             | Command::BotTurn { .. }
-            | Command::ReplaceResources { .. }
             | Command::SendEmail { .. }
             | Command::Thread { .. }
             | Command::RunRule { .. }
@@ -489,6 +493,7 @@ impl Command {
             | Command::Directory { site, .. }
             | Command::QueuedAudit { site, .. }
             | Command::PruneAudit { site, .. }
+            | Command::EraseAuditValues { site, .. }
             | Command::Accept { site, .. }
             | Command::Decline { site, .. }
             | Command::Take { site, .. }

@@ -84,6 +84,13 @@ pub struct AuditAction {
 }
 
 impl AuditAction {
+    /// Removes the changed fields from the target. A request's path has no space.
+    pub fn remove_values(&mut self) {
+        if let (AuditPhase::Done { .. }, Some(end)) = (self.phase, self.target.find(" {")) {
+            self.target.truncate(end);
+        }
+    }
+
     /// Asks an admin to review an erasure. `target` says what to check.
     pub fn erasure_review(act: u128, node: String, target: String) -> AuditAction {
         AuditAction {

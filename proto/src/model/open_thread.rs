@@ -19,6 +19,19 @@ pub struct OpenThread {
     pub offered_customer: Option<String>,
     /// The newest emails that were moved to tickets of their own.
     pub moved: Vec<MovedEmail>,
+    /// The newest addresses that a new address or a new customer has replaced, oldest first.
+    pub replaced: Vec<ReplacedAddress>,
+    /// Whether the customer's address was removed from their user. It gets no email until it returns or writes.
+    pub is_address_removed: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
+pub struct ReplacedAddress {
+    pub address: String,
+    /// The newest seq at the time. An email up to it may still bounce, and is then not resent to this address.
+    pub upto: u64,
+    /// The seqs of the emails to this address that had failed by then, until they are resent.
+    pub failed: Vec<u64>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
@@ -45,6 +58,11 @@ impl OpenThread {
     /// Whether this received email is from our side. A reply answers it only if an agent chooses it.
     pub fn is_from_teammate(&self, email: &EmailHeaders) -> bool {
         email.verification != Verification::Failed && self.teammates.contains(&email.author)
+    }
+
+    /// The customer's addresses that the failed email at `seq` has had, oldest first.
+    pub fn former_addresses_of(&self, seq: u64) -> Vec<String> {
+        self.replaced.iter().filter(|one| one.failed.contains(&seq)).map(|one| one.address.clone()).collect()
     }
 
     /// Whether the email at `seq` is the first that this address was on.

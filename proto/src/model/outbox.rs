@@ -125,6 +125,11 @@ pub enum Outcome {
         reason: FailureReason,
         detail: String,
     },
+    /// The server has refused the sending account. The attempt is counted, but the email does not expire for it.
+    AccountRefused {
+        detail: String,
+        due_ms: u64,
+    },
 }
 
 impl Outgoing {

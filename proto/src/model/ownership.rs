@@ -60,4 +60,8 @@ pub enum OwnerRequest {
     },
     /// Applies to a live chat in which the agent has not written since they got it. Added in version 7.
     RequeueUnansweredChat,
+    /// Applies to a live chat whose visitor has waited for this agent since `since_ms` or longer. Added in version 7.
+    RequeueWaitingChat {
+        since_ms: u64,
+    },
 }

@@ -2,6 +2,7 @@
 //! Their contents are JSON that other parts interpret.
 //! Invariant: enums grow only at their end, structs never change.
 
+use crate::version::{Feature, SERVED_MIN};
 use bincode::{Decode, Encode};
 
 /// The kind of a resource.
@@ -65,10 +66,12 @@ pub enum ItemKind {
     ArticleImage,
     /// The time since which no entry uses the image with that name, or `null` while one does. Version 6.
     ArticleImageUse,
+    /// The last name of a removed team, named by its ID. Version 7.
+    RemovedTeam,
 }
 
 impl ItemKind {
-    pub const ALL: [ItemKind; 28] = [
+    pub const ALL: [ItemKind; 29] = [
         ItemKind::Canned,
         ItemKind::Macro,
         ItemKind::Attribute,
@@ -97,7 +100,13 @@ impl ItemKind {
         ItemKind::ImportRun,
         ItemKind::ArticleImage,
         ItemKind::ArticleImageUse,
+        ItemKind::RemovedTeam,
     ];
+
+    /// The first served version with this kind. Nodes of earlier versions cannot decode a message that names it.
+    pub fn version(self) -> u16 {
+        if self == ItemKind::RemovedTeam { Feature::RemovedTeamNames.since() } else { SERVED_MIN }
+    }
 
     /// The kind that stores the agents' own resources of this kind, if they can have any.
     pub fn personal(self) -> Option<ItemKind> {

@@ -32,6 +32,18 @@ pub struct SearchRequest {
     pub limit: u32,
 }
 
+impl SearchRequest {
+    /// Whether it filters by properties of the conversation, which the index does not have.
+    pub fn has_conversation_filters(&self) -> bool {
+        self.agent.is_some()
+            || self.team.is_some()
+            || self.label.is_some()
+            || self.standing.is_some()
+            || self.rating.is_some()
+            || self.channel.is_some()
+    }
+}
+
 /// The sender of a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]

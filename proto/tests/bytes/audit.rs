@@ -43,6 +43,10 @@ pub fn prune_sample() -> (&'static str, Command) {
     ("prune audit", Command::PruneAudit { site: SITE, upto: 300 })
 }
 
+pub fn erase_values_sample() -> (&'static str, Command) {
+    ("erase audit values", Command::EraseAuditValues { site: SITE, after: 300 })
+}
+
 pub fn meta_samples() -> Vec<(&'static str, MetaCommand)> {
     let phase = AuditPhase::Begun;
     vec![
@@ -100,9 +104,10 @@ fn line() -> impl Strategy<Value = AuditLine> {
 }
 
 pub fn command() -> impl Strategy<Value = Command> {
-    (site(), act().prop_map(Box::new), any::<u64>(), 0..3_u8).prop_map(|(site, act, number, kind)| match kind {
+    (site(), act().prop_map(Box::new), any::<u64>(), 0..4_u8).prop_map(|(site, act, number, kind)| match kind {
         0 => Command::Audit { site, act },
         1 => Command::QueuedAudit { site, act, at_ms: number },
+        2 => Command::EraseAuditValues { site, after: number },
         _ => Command::PruneAudit { site, upto: number },
     })
 }

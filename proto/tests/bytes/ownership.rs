@@ -71,12 +71,14 @@ pub fn mail_samples() -> Vec<(&'static str, Mail)> {
 }
 
 /// The variants of nested enums that came with version 7.
-pub fn nested_mails_v7() -> [(&'static str, Mail); 2] {
+pub fn nested_mails_v7() -> [(&'static str, Mail); 3] {
+    let waiting = OwnerRequest::RequeueWaitingChat { since_ms: 9 };
     let request = OwnerRequest::RequeueUnansweredChat;
     let message = Box::new(TicketMessage::Uncount { opened_ms: 9 });
     [
         ("merged uncount", Mail::Ticket { session: SESSION, site: SITE, from: OTHER, message }),
         ("to owned unanswered chat", Mail::ToOwned { session: SESSION, conversation: 2, agent: AGENT, request }),
+        ("to all owned waiting chat", Mail::ToAllOwned { agent: AGENT, request: waiting }),
     ]
 }
 

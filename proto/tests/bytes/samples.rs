@@ -114,6 +114,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(super::outbox::command_samples());
     commands.push(super::participants::command());
     commands.extend(super::claims::command_samples());
+    commands.push(audit::erase_values_sample());
     commands
 }
 

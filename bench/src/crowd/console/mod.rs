@@ -10,11 +10,11 @@ use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 use std::time::Duration;
 
-use anyhow::{Context, anyhow, bail};
+use anyhow::{Context, anyhow, bail, ensure};
 use everdesk_client::http;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use harness::cluster::Cluster;
-use harness::socket::Socket;
+use harness::socket::{Incoming, Socket};
 use serde_json::{Value, json};
 use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
@@ -35,6 +35,7 @@ const SIGN_IN_CONCURRENCY: usize = 2;
 /// Frames that wait for a console's socket.
 const FRAMES_LEN_MAX: usize = 256;
 const PING_INTERVAL: Duration = Duration::from_secs(15);
+const WELCOME_TIMEOUT: Duration = Duration::from_secs(10);
 const RECONNECT_DELAY: Duration = Duration::from_secs(1);
 
 /// The consoles of a site. They work until this is dropped.
@@ -72,12 +73,19 @@ impl Consoles {
     }
 }
 
+/// The build whose console is imitated. It is always that of the server.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Build {
+    Release04,
+    Release05,
+    Current,
+}
+
 struct Team {
     size: usize,
     switched_off: RefCell<Vec<Activity>>,
     is_warming_up: Cell<bool>,
-    /// Whether the server is release 0.4.0, whose console requests more than the current one.
-    is_released: bool,
+    build: Build,
     has_sla: bool,
     /// The seq of the last answered message of each session.
     answered: RefCell<HashMap<String, u64>>,
@@ -101,6 +109,10 @@ struct Console {
     own_changed: Notify,
     /// Wakes the request for ticket numbers.
     rows_changed: Notify,
+    /// Wakes the request for the agent's totals.
+    event_arrived: Notify,
+    /// Whether the agent's own list has more than one page.
+    has_more_own: Cell<bool>,
     pushes: Pushes,
     /// The session that the agent has opened last.
     shown: RefCell<String>,
@@ -114,11 +126,19 @@ pub async fn start(cluster: &Cluster, token: &str, size: usize, outcomes: Rc<Out
     let addr = &cluster.node(1).client;
     let counts = request(addr, token, "GET", "/v1/inbox/counts?summary=true", &Value::Null).await?;
     let sla = request(addr, token, "GET", "/v1/sla", &Value::Null).await?;
+    let document = request(addr, token, "GET", "/v1/openapi.json", &Value::Null).await?;
+    let build = if counts["mailboxes"].is_null() {
+        Build::Release04
+    } else if document["paths"]["/v1/conversations/{session}/pane"].is_null() {
+        Build::Release05
+    } else {
+        Build::Current
+    };
     let team = Rc::new(Team {
         size,
         switched_off: RefCell::default(),
         is_warming_up: Cell::new(true),
-        is_released: counts["mailboxes"].is_null(),
+        build,
         has_sla: !sla["first_response_seconds"].is_null(),
         answered: RefCell::default(),
         outcomes,
@@ -130,13 +150,15 @@ pub async fn start(cluster: &Cluster, token: &str, size: usize, outcomes: Rc<Out
         let (frames, outgoing) = mpsc::channel(FRAMES_LEN_MAX);
         let console = Rc::new(Console {
             team: team.clone(),
-            api: Api::new(cluster.clients_from(number).swap_remove(0), token, team.outcomes.clone()),
+            api: Api::new(cluster.clients_from(number).swap_remove(0), token, build, team.outcomes.clone()),
             agent,
             shows_queue: number.is_multiple_of(QUEUE_EVERY),
             frames,
             seat_changed: Notify::new(),
             own_changed: Notify::new(),
             rows_changed: Notify::new(),
+            event_arrived: Notify::new(),
+            has_more_own: Cell::new(false),
             pushes: Pushes::default(),
             shown: RefCell::default(),
             last_question: RefCell::default(),
@@ -162,7 +184,15 @@ async fn sign_in(addr: &str, token: &str, number: usize) -> anyhow::Result<(Stri
 
 impl Console {
     async fn connect(&self) -> anyhow::Result<Socket> {
-        let mut socket = Socket::hello(&self.api.addr, &self.api.token, None).await?;
+        let mut hello = json!({ "token": self.api.token, "device": "console", "resume": [] });
+        if self.team.build == Build::Current {
+            hello["defer_tickets"] = json!(true);
+        }
+        let mut socket = Socket::open(&self.api.addr).await?;
+        socket.send(&json!({ "id": 1, "hello": hello })).await?;
+        let first = socket.next(WELCOME_TIMEOUT).await?;
+        let is_welcome = matches!(&first, Incoming::Frame(frame) if !frame["welcome"].is_null());
+        ensure!(is_welcome, "expected a welcome, got {first:?}");
         socket.send(&json!({ "id": 2, "inbox": self.subscription() })).await?;
         socket.send(&json!({ "id": 3, "seat": { "state": "online" } })).await?;
         Ok(socket)
@@ -231,6 +261,7 @@ impl Console {
         }
         let Some(event) = frame.get_mut("event").map(Value::take) else { return };
         let session = event["session"].as_str().unwrap_or_default().to_owned();
+        self.event_arrived.notify_one();
         // An assignment can replay the history.
         if self.team.answered.borrow().get(&session).is_some_and(|answered| Some(*answered) >= event["seq"].as_u64()) {
             return;
@@ -242,7 +273,7 @@ impl Console {
         }
         if is_closed {
             loaded.remove(&session);
-            return self.spawn(tasks, async move |console| console.reload(&session).await);
+            return self.spawn(tasks, async move |console| console.reload(&session, &event).await);
         }
         let is_new = loaded.insert(session.clone());
         if is_assigned || (is_new && !is_question(&event)) {
@@ -267,13 +298,11 @@ impl Console {
 
     /// Loads a conversation and its history, and answers its last question.
     async fn open(&self, session: &str) -> anyhow::Result<()> {
-        let history = self.api.get_json(&format!("/v1/conversations/{session}/events?limit=50")).await?;
-        // The assignee is read last, because the visitor may meanwhile have started a conversation with another agent.
-        let view = self.api.get_json(&format!("/v1/conversations/{session}")).await?;
+        let (view, history) = self.load_conversation(session).await?;
         let question = history["events"].as_array().into_iter().flatten().rfind(|event| is_question(event));
         match question {
             Some(question) if view["agent"] == self.agent => {
-                tokio::try_join!(Box::pin(self.answer(session, question)), Box::pin(self.load_details(session)))
+                tokio::try_join!(Box::pin(self.answer(session, question)), Box::pin(self.load_details(session, &view)))
                     .map(drop)
             }
             _ => Ok(()),
@@ -300,7 +329,7 @@ impl Console {
         let key = format!("{session}-{seq}");
         let reply = json!({ "text": text });
         let (sent, ()) = tokio::try_join!(self.api.post(&path, &key, &reply), self.load_deadline(session))?;
-        if self.team.is_released {
+        if self.team.build == Build::Release04 {
             self.mark_read(session, sent["seq"].as_u64().context("a reply has no seq")?).await?;
         }
         self.load_deadline(session).await

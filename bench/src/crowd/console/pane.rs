@@ -1,10 +1,12 @@
 //! The requests of the pane that shows a conversation. `web/e2e/benchmark-console.e2e.ts` compares them with the real
 //! console's.
 
-use super::Console;
+use serde_json::Value;
+
+use super::{Build, Console};
 use crate::crowd::Activity;
 
-/// How many pages of online visitors the released console searches for one visitor.
+/// How many pages of online visitors the console of release 0.4.0 searches for one visitor.
 const PRESENCE_PAGES_MAX: usize = 5;
 
 impl Console {
@@ -12,43 +14,71 @@ impl Console {
         self.team.is_on(Activity::Details) && !self.team.is_warming_up.get()
     }
 
+    /// Returns the session, and an object with its latest `events`.
+    pub(super) async fn load_conversation(&self, session: &str) -> anyhow::Result<(Value, Value)> {
+        if self.team.build == Build::Current {
+            let path = format!("/v1/conversations/{session}/pane?include=conversation&after=0");
+            let mut pane = self.api.get_json(&path).await?;
+            return Ok((pane["conversation"].take(), pane));
+        }
+        let history = self.api.get_json(&format!("/v1/conversations/{session}/events?limit=50")).await?;
+        // The assignee is read last, because the visitor may meanwhile have started a conversation with another agent.
+        Ok((self.api.get_json(&format!("/v1/conversations/{session}")).await?, history))
+    }
+
     /// Loads what the pane and the list show of a new conversation.
-    pub(super) async fn load_details(&self, session: &str) -> anyhow::Result<()> {
+    pub(super) async fn load_details(&self, session: &str, view: &Value) -> anyhow::Result<()> {
         if !self.loads_details() {
             return Ok(());
         }
-        let customer = match self.team.is_released {
-            true => format!("/v1/customers/{session}"),
-            false => format!("/v1/conversations/{session}/customer"),
-        };
-        // Opening the pane reloads the conversation. The released console also does that for the assignment.
-        if self.team.is_released {
-            self.reload(session).await?;
+        if self.team.build == Build::Current {
+            let sla = if self.team.has_sla { ",sla" } else { "" };
+            let query = format!("include=conversation,customer,ticket,presence{sla}&after={}", view["head"]);
+            self.api.get(&format!("/v1/conversations/{session}/pane?{query}")).await?;
+        } else {
+            self.load_details_separately(session).await?;
         }
-        self.reload(session).await?;
-        self.api.get(&customer).await?;
-        self.load_presence(session).await?;
         // The list shows which of its visitors are online.
         self.api.get(&format!("/v1/visitors/online?sessions={session}")).await.map(drop)
     }
 
-    pub(super) async fn reload(&self, session: &str) -> anyhow::Result<()> {
-        if self.loads_details() {
+    async fn load_details_separately(&self, session: &str) -> anyhow::Result<()> {
+        let customer = match self.team.build == Build::Release04 {
+            true => format!("/v1/customers/{session}"),
+            false => format!("/v1/conversations/{session}/customer"),
+        };
+        // Opening the pane reloads the conversation. Release 0.4.0 also does that for the assignment.
+        for _ in 0..=u8::from(self.team.build == Build::Release04) {
             self.api.get(&format!("/v1/conversations/{session}")).await?;
+        }
+        self.api.get(&customer).await?;
+        self.load_presence(session).await
+    }
+
+    /// Loads the session again after this event.
+    pub(super) async fn reload(&self, session: &str, event: &Value) -> anyhow::Result<()> {
+        if self.loads_details() {
+            let pane = format!("/pane?include=conversation&after={}", event["seq"]);
+            let rest = if self.team.build == Build::Current { pane.as_str() } else { "" };
+            self.api.get(&format!("/v1/conversations/{session}{rest}")).await?;
         }
         Ok(())
     }
 
     /// Loads when the next reply is due, which follows each message.
     pub(super) async fn load_deadline(&self, session: &str) -> anyhow::Result<()> {
-        if self.loads_details() && (self.team.is_released || self.team.has_sla) {
-            self.api.get(&format!("/v1/inbox/lines?sessions={session}")).await?;
+        if self.loads_details() && (self.team.build == Build::Release04 || self.team.has_sla) {
+            let path = match self.team.build == Build::Current {
+                true => format!("/v1/conversations/{session}/pane?include=sla"),
+                false => format!("/v1/inbox/lines?sessions={session}"),
+            };
+            self.api.get(&path).await?;
         }
         Ok(())
     }
 
     async fn load_presence(&self, session: &str) -> anyhow::Result<()> {
-        if !self.team.is_released {
+        if self.team.build != Build::Release04 {
             return self.api.get(&format!("/v1/visitors/online?sessions={session}")).await.map(drop);
         }
         let mut after = String::new();

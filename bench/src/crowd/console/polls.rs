@@ -4,9 +4,9 @@ use std::cell::Cell;
 use std::time::Duration;
 
 use tokio::sync::Notify;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use super::Console;
+use super::{Build, Console};
 use crate::crowd::Activity::{self, Details, Overview, Reloads, Searches};
 
 /// The console's delay between a change and the refresh that follows it.
@@ -14,8 +14,12 @@ const REFRESH_DELAY: Duration = Duration::from_millis(300);
 /// On larger sites, the console reloads lists and people less often.
 const AGENTS_AT_FULL_RATE: f64 = 200.0;
 const PRELOADED_SEATS_MAX: usize = 20;
-/// The number of rows that the console loads for a list.
-const LIST_ROWS: usize = 100;
+/// The number of rows that the console loads for a list, for the agent's own, and for either up to release 0.5.0.
+const LIST_ROWS: usize = 30;
+const OWN_ROWS: usize = 50;
+const RELEASED_LIST_ROWS: usize = 100;
+/// The delay between a change of the agent's conversations and the request for their totals.
+const TOTALS_DELAY: Duration = Duration::from_secs(2);
 
 /// After this time without a push, the console polls the counts or the desk again.
 const PUSH_TIMEOUT: Duration = Duration::from_secs(45);
@@ -54,12 +58,13 @@ impl Console {
     pub(super) async fn poll(&self) {
         let never = Notify::new();
         let counts_secs = || if self.pushes.has_changes.take() { 4.0 } else { 15.0 };
-        let keys_secs = || if self.team.is_released { 60.0 } else { self.reload_secs(60.0) };
+        let keys_secs = || if self.team.build == Build::Release04 { 60.0 } else { self.reload_secs(60.0) };
         tokio::join!(
             self.repeat(Overview, || 5.0, &self.seat_changed, async |is_poll| self.load_desk(is_poll).await),
             self.repeat(Overview, counts_secs, &self.own_changed, async |_| self.load_counts().await),
             self.repeat(Reloads, keys_secs, &never, async |_| self.api.get("/v1/end-to-end").await.map(drop)),
             self.load_tickets(),
+            self.poll_totals(),
             self.repeat(Reloads, || self.reload_secs(30.0), &never, async |_| self.load_lists().await),
             self.repeat(Reloads, || self.reload_secs(60.0), &never, async |_| self.load_people().await),
             self.repeat(Searches, || 300.0, &never, async |_| self.search().await),
@@ -128,15 +133,47 @@ impl Console {
     }
 
     async fn load_lists(&self) -> anyhow::Result<()> {
-        self.load_list(&format!("state=open&agent={}", self.agent)).await?;
+        let own = format!("state=open&agent={}", self.agent);
+        let has_more = self.load_list(&format!("{own}&sort=last"), OWN_ROWS).await?;
+        self.has_more_own.set(has_more && self.team.build == Build::Current);
+        if self.has_more_own.get() {
+            let sort = if self.team.has_sla { "due" } else { "wait" };
+            self.load_list(&format!("{own}&sort={sort}"), LIST_ROWS).await?;
+        }
         if self.shows_queue {
-            self.load_list("state=waiting&sort=wait").await?;
+            self.load_list("state=waiting&sort=wait", LIST_ROWS).await?;
         }
         Ok(())
     }
 
-    async fn load_list(&self, query: &str) -> anyhow::Result<()> {
-        self.load_pages(&format!("/v1/inbox?limit={LIST_ROWS}&{query}"), "lines", LIST_ROWS).await
+    /// Counts the agent's unread and late conversations, while their list is only partly loaded.
+    async fn poll_totals(&self) {
+        while self.team.build == Build::Current && self.team.is_on(Reloads) {
+            let interval = Duration::from_secs_f64(self.reload_secs(15.0));
+            if timeout(interval, self.event_arrived.notified()).await.is_ok() {
+                sleep(TOTALS_DELAY).await;
+            }
+            if self.has_more_own.get()
+                && let Err(error) = Box::pin(self.load_totals()).await
+            {
+                self.team.outcomes.record_error(&error);
+            }
+        }
+    }
+
+    async fn load_totals(&self) -> anyhow::Result<()> {
+        let own = format!("/v1/inbox?state=open&agent={}&limit=1", self.agent);
+        self.api.get(&format!("{own}&count_unread=true")).await?;
+        if self.team.has_sla {
+            self.api.get(&format!("{own}&sla=at_risk&sort=due")).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns whether the list has more rows.
+    async fn load_list(&self, query: &str, rows: usize) -> anyhow::Result<bool> {
+        let rows = if self.team.build == Build::Current { rows } else { RELEASED_LIST_ROWS };
+        self.load_pages(&format!("/v1/inbox?limit={rows}&{query}"), "lines", rows).await
     }
 
     async fn load_people(&self) -> anyhow::Result<()> {
@@ -147,15 +184,16 @@ impl Console {
         Ok(())
     }
 
-    async fn load_pages(&self, path: &str, field: &str, wanted: usize) -> anyhow::Result<()> {
+    /// Returns whether more pages follow.
+    async fn load_pages(&self, path: &str, field: &str, wanted: usize) -> anyhow::Result<bool> {
         let (mut found, mut after) = (0, String::new());
         while found < wanted {
             let page = self.api.get_json(&format!("{path}{after}")).await?;
-            let Some(next) = page["next"].as_str() else { break };
+            let Some(next) = page["next"].as_str() else { return Ok(false) };
             found += page[field].as_array().map_or(0, Vec::len);
             after = format!("&after={next}");
         }
-        Ok(())
+        Ok(true)
     }
 
     /// Searches the messages and the customers for a word from the last question.
@@ -165,7 +203,8 @@ impl Console {
             return Ok(());
         }
         let encoded = word.bytes().map(|byte| format!("%{byte:02X}")).collect::<Vec<_>>().concat();
-        self.api.get(&format!("/v1/search?limit=100&q={encoded}")).await?;
+        let partial = if self.team.build == Build::Release04 { "" } else { "&allow_partial=true" };
+        self.api.get(&format!("/v1/search?limit=100&q={encoded}{partial}")).await?;
         self.api.get(&format!("/v1/inbox?who={encoded}")).await.map(drop)
     }
 }

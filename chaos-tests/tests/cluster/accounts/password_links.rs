@@ -95,6 +95,44 @@ async fn invited_owner_takes_over_and_the_log_has_the_values() -> anyhow::Result
     let (_, admin) = add_account(&cluster, SITE, "adam", "admin").await?;
     call_ok(&cluster, &admin, "DELETE", "/v1/agents/olga", None).await?;
     ensure!(call_any(&cluster, &key, "GET", "/v1/me", None).await?.status == 401);
+    // The audit page names a leaver by joining these two lists.
+    let log = call_ok(&cluster, &admin, "GET", "/v1/audit", None).await?;
+    ensure!(
+        log["entries"].as_array().context("no entries")?.iter().any(|entry| entry["who"] == format!("agent:{olga}"))
+    );
+    let people = call_ok(&cluster, &admin, "GET", "/v1/agents?include_removed=true", None).await?;
+    let is_olga = |one: &Value| one["agent"] == olga.to_string() && one["name"] == "olga";
+    ensure!(people["agents"].as_array().context("no agents")?.iter().any(is_olga), "{people}");
+    log_has_the_teams_texts_and_no_customers_data(&cluster, &admin).await
+}
+
+async fn log_has_the_teams_texts_and_no_customers_data(cluster: &Cluster, admin: &str) -> anyhow::Result<()> {
+    for (method, path, body) in [
+        ("PUT", "/v1/canned/hi", Some(json!({ "text": "Hello" }))),
+        ("PUT", "/v1/canned/hi", Some(json!({ "text": "Good day" }))),
+        ("PUT", "/v1/canned/own", Some(json!({ "text": "Private words", "mine": true }))),
+        ("PUT", "/v1/macros/done", Some(json!({ "actions": [{ "say": "Bye" }] }))),
+        ("PUT", "/v1/agents/adam/profile", Some(json!({ "name": "Adam" }))),
+        ("PUT", "/v1/blocklist/ads", Some(json!({ "word": "casino" }))),
+        ("DELETE", "/v1/blocklist/ads", None),
+        ("PUT", "/v1/blocklist/192.0.2.7", Some(json!({ "network": "192.0.2.7" }))),
+        ("PUT", "/v1/blocklist/Mia", Some(json!({ "word": "mia@home.example" }))),
+    ] {
+        call_ok(cluster, admin, method, path, body).await?;
+    }
+    let log = call_ok(cluster, admin, "GET", "/v1/audit?limit=200", None).await?;
+    let entries = log["entries"].as_array().context("no entries")?;
+    let targets: String = entries.iter().filter_map(|entry| entry["target"].as_str()).collect();
+    for part in [
+        r#""text":["Hello","Good day"]"#,
+        r#""actions.1.say":[null,"Bye"]"#,
+        r#""name":[null,"Adam"]"#,
+        r#""word":["casino",null]"#,
+        r#""network":[]"#,
+    ] {
+        ensure!(targets.contains(part), "{part}: {targets}");
+    }
+    ensure!(!["Private", "192.0.2.7", "Mia", "mia@"].iter().any(|part| targets.contains(part)), "{targets}");
     Ok(())
 }
 

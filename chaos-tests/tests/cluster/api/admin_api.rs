@@ -2,12 +2,14 @@
 
 use crate::requests::{call, call_with_key, json_of};
 use crate::support::routes::{Route, admin_routes};
+use crate::support::{add_account, call_ok};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use everdesk_client::{ChatClient, Config, http};
 use harness::cluster::{Cluster, SITE};
+use harness::receiver::{Answer, Receiver};
 use harness::{http as plain, wait};
 use node_services::http::route::role_name;
 use proto::client::Party;
@@ -108,7 +110,7 @@ async fn every_route_allows_its_roles_and_denies_the_others() -> anyhow::Result<
 
 #[tokio::test]
 async fn idempotent_write_is_applied_once_on_any_node() -> anyhow::Result<()> {
-    let cluster = Cluster::start(3).await?;
+    let mut cluster = Cluster::start_with(3, &["--webhook-allow", "127.0.0.0/8"]).await?;
     let token = cluster.admin_token()?;
     let node = |number: u64| cluster.node(number).admin.as_str();
     let create = |name: &str| json!({ "name": name, "role": "viewer" });
@@ -143,6 +145,32 @@ async fn idempotent_write_is_applied_once_on_any_node() -> anyhow::Result<()> {
     );
     let tokens = call(node(1), &token, "GET", "/admin/v1/api-tokens", None).await?;
     ensure!(!tokens.text().contains(&secret) && tokens.text().contains("\"ci\""), "{}", tokens.text());
+    Box::pin(key_of_a_killed_node_is_released(&mut cluster)).await
+}
+
+/// A webhook's test holds its key for as long as the receiver takes to respond.
+async fn key_of_a_killed_node_is_released(cluster: &mut Cluster) -> anyhow::Result<()> {
+    let (_, owner) = add_account(cluster, SITE, "olga", "owner").await?;
+    let receiver = Receiver::start("127.0.0.1").await?;
+    receiver.answer(|_, _| Answer::LateJson(Duration::from_secs(60), 200, json!({})));
+    let webhook = json!({ "url": receiver.url(), "kinds": ["message"] });
+    call_ok(cluster, &owner, "PUT", "/v1/webhooks/slow", Some(webhook)).await?;
+    let [survivor, holder] = [1, 3].map(|number| cluster.node(number).client.clone());
+    let test = async |addr: &str| call_with_key(addr, &owner, "POST", "/v1/webhooks/slow/test", None, Some("k4")).await;
+    let mut first = Box::pin(test(&holder));
+    let is_sent = async || (!receiver.deliveries().is_empty()).then_some(());
+    tokio::select! {
+        response = &mut first => anyhow::bail!("the request ended early: {}", response?.text()),
+        sent = wait::until("the request holds its key", TIMEOUT, is_sent) => sent?,
+    }
+    let early = test(&survivor).await?;
+    ensure!(early.status == 409 && early.text().contains("in-progress"), "{}", early.text());
+    cluster.kill(3);
+    receiver.answer(|_, _| Answer::Accept);
+    // The key is released after 10 seconds of silence. By itself, it would expire after 60.
+    let retry = async || test(&survivor).await.ok().filter(|response| response.status == 200);
+    let retried = wait::until("the retry runs", TIMEOUT * 2, retry).await?;
+    ensure!(json_of(&retried)?["delivered"] == true, "{}", retried.text());
     Ok(())
 }
 

@@ -93,6 +93,8 @@ async fn a_stale_put_changes_nothing() -> anyhow::Result<()> {
     ensure!(client.get().await? == seen && seen.values[SETTING] == "7");
     let racing = join_all((0..8).map(|_| client.put(&seen, &[(SETTING, "")]))).await;
     ensure!(racing.iter().flatten().count() == 1 && client.get().await?.values[SETTING] == "5", "{racing:?}");
+    let log = call(&cluster.node(1).admin, &cluster.admin_token()?, "GET", "/admin/v1/audit?limit=200", None).await?;
+    ensure!(log.text().contains(r#"Put {\"setting.drain_over_s\":[\"7\",\"5\"]}"#), "{}", log.text());
     Ok(())
 }
 
@@ -154,7 +156,8 @@ async fn calls_use_the_permissions_and_audit_log_of_the_http_api() -> anyhow::Re
     expected.insert("identity".into(), "required".into());
     ensure!(site.put(&seen, &[("identity", "required")]).await?.values == expected);
     ensure!(call(node, &owner, "GET", "/v1/settings", None).await?.text().contains("required"));
-    ensure!(call(node, &owner, "GET", "/v1/audit", None).await?.text().contains("ConfigService/Put"));
+    let log = call(node, &owner, "GET", "/v1/audit", None).await?.text();
+    ensure!(log.contains(r#"ConfigService/Put {\"identity\":[\"optional\",\"required\"]}"#), "{log}");
     Ok(())
 }
 

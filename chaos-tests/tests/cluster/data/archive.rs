@@ -285,9 +285,9 @@ async fn lost_archive_object_blocks_neither_search_nor_other_reads() -> anyhow::
     referred.await?;
     // Without its index, the node has to reindex all texts while one object is missing.
     desk.cluster.kill(1);
-    for object in objects_of(&dir, sessions[2]) {
-        std::fs::remove_file(object)?;
-    }
+    let object = objects_of(&dir, sessions[2]).pop().context("no object")?;
+    let saved = home.path().join("saved");
+    std::fs::rename(&object, &saved)?;
     std::fs::remove_dir_all(desk.cluster.node(1).data_dir.join("search"))?;
     desk.cluster.restart(&[1]).await?;
     for nth in [0, 1, 3, CLOSED_CHATS - 1] {
@@ -304,6 +304,12 @@ async fn lost_archive_object_blocks_neither_search_nor_other_reads() -> anyhow::
     let path = format!("/v1/conversations/{}/events?limit=200", sessions[2]);
     ensure!(call(addr, &desk.owner, "GET", &path, None).await?.status == 503, "a lost object must return 503");
     ensure!(desk.cluster.metric(1, "chat_archive_lost_total").await? == 1.0, "the loss must be counted once");
+    let status = desk.cluster.command(&["status"], "").await?;
+    ensure!(status.starts_with("DEGRADED") && status.contains("missing from the archive (1)"), "{status}");
+    std::fs::rename(&saved, &object)?;
+    ensure!(call(addr, &desk.owner, "GET", &path, None).await?.status == 200, "the object is back");
+    let status = desk.cluster.command(&["status"], "").await?;
+    ensure!(!status.contains("missing from the archive"), "{status}");
     Ok(())
 }
 

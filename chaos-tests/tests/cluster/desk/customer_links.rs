@@ -106,6 +106,9 @@ async fn customers_sessions_are_linked_blocked_exported_and_erased_together() ->
     visitor.send("my secret question").await?;
     let shown = shop.wait_for(&profile, |shown| count(shown, "suggestions") == 1).await?;
     ensure!(count(&shown, "identities") == 3, "a typed address was linked: {shown}");
+    let preview = shop.get(&format!("/v1/customers/{}/erasure", text(&dee, "session")?)).await?;
+    let is_erased = preview["sessions"].to_string().contains(&visitor.session.to_string());
+    ensure!(preview["kept"] == json!([visitor.session.to_string()]) && !is_erased, "{preview}");
     let typed = shop.get(&format!("/v1/customers/{}/profile", visitor.session)).await?;
     ensure!(typed["unverified"] == json!(["email"]) && shown["unverified"] == json!([]), "{typed} {shown}");
     ensure!(typed["addresses"][0]["origin"] == "typed" && typed["addresses"][0]["receives_email"] == false, "{typed}");

@@ -184,6 +184,9 @@ async fn reopen_and_forced_transfer_ignore_capacity_and_reopen_ends_a_snooze() -
 
     let (transfer, force) =
         (format!("/v1/conversations/{}/transfer", waiting[1 - next]), json!({ "agent": ann, "force": true }));
+    desk.call_ok(&desk.owner, "PUT", "/v1/teams/t2", Some(json!({ "name": "Care" }))).await?;
+    let moved = desk.call_ok(&desk.ann_token, "POST", &transfer, Some(json!({ "team": "t2" }))).await?;
+    ensure!(moved["state"] == "waiting" && moved["team"] == "t2", "{moved}");
     ensure!(desk.call(&desk.ann_token, "POST", &transfer, Some(force.clone())).await?.status == 403);
     ensure!(desk.call_ok(&desk.owner, "POST", &transfer, Some(force)).await?["agent"] == ann);
 

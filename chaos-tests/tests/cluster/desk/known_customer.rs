@@ -23,6 +23,23 @@ fn path_of(found: &Value) -> anyhow::Result<String> {
     Ok(format!("/v1/conversations/{}", found["session"].as_str().with_context(|| format!("no session: {found}"))?))
 }
 
+/// Checks that the pane of an email ticket has what the separate routes return.
+async fn check_pane(shop: &Shop, path: &str) -> anyhow::Result<()> {
+    let is_complete = |pane: &Value| pane["missing"] == json!([]) && pane["ticket"]["ticket"]["number"].is_u64();
+    let pane = shop.wait_for(&format!("{path}/pane"), is_complete).await?;
+    let head = pane["conversation"]["head"].as_u64().context("no head")?;
+    ensure!(pane["events"] == shop.get(&format!("{path}/events?before={}", head + 1)).await?["events"], "{pane}");
+    ensure!(pane["emails"]["thread"]["to"] == MIA && pane["emails"]["emails"][0]["author"] == MIA, "{pane}");
+    ensure!(pane["customer"]["customer"]["attributes"]["plan"] == "gold", "{pane}");
+    ensure!(pane["ticket"]["sides"] == json!([]) && pane["presence"]["visitors"] == json!([]), "{pane}");
+
+    let newer = shop.get(&format!("{path}/pane?include=conversation&after={}", head - 1)).await?;
+    ensure!(newer["events"][0]["seq"] == head && newer["emails"].is_null() && newer["customer"].is_null(), "{newer}");
+    let only = shop.get(&format!("{path}/pane?include=emails")).await?;
+    ensure!(only["conversation"].is_null() && only["events"] == json!([]) && only["emails"].is_object(), "{only}");
+    Ok(())
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn imported_customer_is_known_in_every_conversation() -> anyhow::Result<()> {
     let shop = Shop::on(Cluster::start(1).await?, SITE).await?;
@@ -46,6 +63,7 @@ async fn imported_customer_is_known_in_every_conversation() -> anyhow::Result<()
     let has_other = |panel: &Value| panel["others"].as_array().is_some_and(|others| others.len() == 1);
     let panel = shop.wait_for(&format!("{first}/customer"), has_other).await?;
     ensure!(panel["customer"]["session"] == mia["session"] && panel["customer"]["attributes"]["plan"] == "gold");
+    check_pane(&shop, &first).await?;
 
     let created = call_ok(&shop.cluster, &shop.owner.token, "PUT", "/v1/identity-keys/one", None).await?;
     let key = Base64UrlUnpadded::decode_vec(created["secret"].as_str().context("no secret")?)?;

@@ -144,6 +144,7 @@ impl Teams {
         self.save_macro("gap", json!([{ "label": "gap" }, { "say": "Your order {{visitor.order}}" }])).await?;
         let refused = self.run(&self.desk.ann_token, "gap").await?;
         ensure!(refused.status == 422 && refused.text().contains("visitor.order"), "{}", refused.text());
+        self.check_nothing_is_sent_with_an_unknown_name().await?;
         self.expect_run(&self.desk.ann_token, "later", 2).await?;
         self.ends_with(&["label", "snoozed"]).await?;
         ensure!(self.labels().await? == json!(["waits"]));
@@ -165,6 +166,30 @@ impl Teams {
         self.expect_run(&self.desk.ann_token, "back", 2).await?;
         self.ends_with(&["label", "note"]).await?;
         ensure!(self.labels().await? == json!([]));
+        Ok(())
+    }
+
+    async fn check_nothing_is_sent_with_an_unknown_name(&self) -> anyhow::Result<()> {
+        let before = self.kinds().await?;
+        for target in [json!({ "agent": "a999" }), json!({ "team": "t999" })] {
+            self.save_macro("gone", json!([{ "say": "Ivo will take over." }, { "transfer": target }])).await?;
+            let refused = self.run(&self.desk.ann_token, "gone").await?;
+            ensure!(refused.status == 404 && refused.text().contains("transfer-unavailable"), "{}", refused.text());
+        }
+        ensure!(self.kinds().await? == before);
+        let text = "Hi {{customer.name}}";
+        for (path, body) in [
+            ("/v1/canned/typo", json!({ "text": text })),
+            ("/v1/macros/typo", json!({ "actions": [{ "note": text }] })),
+            ("/v1/automations/typo", json!({ "trigger": "visitor_opened", "actions": [{ "say": text }] })),
+        ] {
+            let refused = self.desk.call(&self.desk.owner, "PUT", path, Some(body)).await?;
+            ensure!(
+                refused.status == 422 && refused.text().contains("{{customer.name}}"),
+                "{path}: {}",
+                refused.text()
+            );
+        }
         Ok(())
     }
 

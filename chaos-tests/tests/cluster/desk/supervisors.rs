@@ -1,9 +1,11 @@
 //! Tests of supervisors and of a site's opening hours, on real nodes.
 
 use super::*;
+use crate::support::call_any;
 use harness::http;
 use harness::person::Received;
 use proto::client::{Act, EventKind, TransferTo};
+use serde_json::json;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -101,6 +103,20 @@ async fn any_agent_takes_over_a_chat_from_a_teammate_who_is_away() -> anyhow::Re
     ann.client.seat(proto::model::desk::SeatState::Away).await?;
     wait::until("bob takes over", wait_timeout(), async || take_over().await.ok()).await?;
     visitor.wait("bob is assigned", |received| received.assignee(session).filter(|agent| agent == bob_id)).await?;
+
+    // Ann takes it back by REST.
+    let ann_id = agents[0].0;
+    let token = everdesk_client::http::login(&cluster.node(1).client, SITE, "ann", PASSWORD).await?.token;
+    let path = format!("/v1/conversations/{session}/transfer");
+    let take_back = async || call_any(&cluster, &token, "POST", &path, Some(json!({ "agent": ann_id }))).await;
+    bob.client.send(session, "I will help you").await?;
+    ann.client.seat(proto::model::desk::SeatState::Online).await?;
+    let refusal = take_back().await?;
+    ensure!(refusal.status == 403, "bob is online: {}", refusal.text());
+    bob.client.seat(proto::model::desk::SeatState::Away).await?;
+    let is_taken = async || (take_back().await.ok()?.status == 200).then_some(());
+    wait::until("ann takes over", wait_timeout(), is_taken).await?;
+    visitor.wait("ann is assigned", |received| received.assignee(session).filter(|agent| *agent == ann_id)).await?;
     Ok(())
 }
 

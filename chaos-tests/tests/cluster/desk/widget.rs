@@ -26,8 +26,10 @@ async fn widget_configuration_reflects_agents_triggers_bots_teams_and_email() ->
     put("/v1/teams/t2", json!({ "name": "Care" })).await?;
     put("/v1/triggers/off", json!({ "text": "Hello", "enabled": false })).await?;
     put("/v1/bots/night", json!({ "on": true, "hours": "closed" })).await?;
+    // No team is offered, but a page can name one.
+    let teams = json!([{ "team": "t1", "name": "Sales", "available": false }, { "team": "t2", "name": "Care", "available": false }]);
     let nothing = json!({ "open": true, "available": false, "triggers": false, "bot": false, "choose_team": false,
-        "email_replies": false });
+        "email_replies": false, "teams": teams });
     configuration_has(addr, nothing).await?;
 
     put("/v1/seats/olga", json!({ "capacity": 3, "teams": ["t2"] })).await?;

@@ -138,6 +138,9 @@ impl Site {
         let fill = self.path("/canned/hello");
         let filled = json_of(&self.call(0, &self.ann_token, "GET", &fill, None, None).await?)?;
         ensure!(filled["text"] == "Hello Ada, demo of demo here", "{filled}");
+        ensure!(self.put(&self.olga_token, "/v1/appearance", json!({ "name": "Tent Shop" })).await? == 200);
+        let filled = json_of(&self.call(0, &self.ann_token, "GET", &fill, None, None).await?)?;
+        ensure!(filled["text"] == "Hello Ada, Tent Shop of Tent Shop here", "{filled}");
         ensure!(self.get(&fill).await?["text"] == "for all", "a personal reply must be private");
         let actions =
             [json!({ "say": "Wait, {{visitor.name}}" }), json!({ "label": "vip" }), json!({ "note": "again" })];
@@ -151,8 +154,23 @@ impl Site {
         Ok(())
     }
 
-    /// A transfer stores its note before the new assignment. Afterward, ann cannot close the conversation.
+    /// A transfer stores its note before the new assignment, unless it is refused. Afterward, ann cannot close the
+    /// conversation.
     async fn check_transfer_with_note(&self) -> anyhow::Result<()> {
+        let (viewer, _) = add_account(&self.cluster, SITE, "vera", "viewer").await?;
+        wait::until("the node knows the viewer", DEFAULT_TIMEOUT, async || {
+            let body = json!({ "agent": viewer.to_string(), "note": "lost" });
+            let response = self.post(&self.ann_token, &self.path("/transfer"), body).await.ok()?;
+            (response.status == 422 && response.text().contains("a viewer cannot")).then_some(())
+        })
+        .await?;
+        for (body, status, detail) in [
+            (json!({ "agent": self.sue.to_string(), "note": "lost" }), 422, "not online"),
+            (json!({ "team": "t777", "note": "lost" }), 404, "no such team"),
+        ] {
+            let refused = self.post(&self.ann_token, &self.path("/transfer"), body).await?;
+            ensure!(refused.status == status && refused.text().contains(detail), "{}", refused.text());
+        }
         let (_, sue_console) = Person::agent(&self.cluster, "sue", PASSWORD, 0).await?;
         let is_sue = |seat: &Value| seat["agent"] == self.sue.to_string() && seat["state"] == "online";
         let online = wait::until("sue is online", DEFAULT_TIMEOUT, async || {

@@ -449,6 +449,12 @@ async fn smtp_auth_failure_loses_no_email_and_is_the_first_warning() -> anyhow::
     );
     let queue = mail.call_ok("GET", "/v1/mail/queue", None).await?;
     ensure!(queue["total"] == 1 && queue["emails"][0]["state"] == "waits", "{queue}");
+    let is_shown = async || {
+        let queue = mail.call_ok("GET", "/v1/mail/queue", None).await.ok()?;
+        let email = &queue["emails"][0];
+        (email["tries"].as_u64()? > 0 && email["why"].as_str()?.contains("5.7.60")).then_some(())
+    };
+    wait::until("the queue shows the attempt", DEFAULT_TIMEOUT, is_shown).await?;
     mail.server.refuse(None);
     mail.wait_for_emails("bea@example.com", 1).await?;
     let cleared = wait::until("the warning is cleared", DEFAULT_TIMEOUT, async || {

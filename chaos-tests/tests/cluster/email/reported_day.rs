@@ -83,6 +83,15 @@ impl Day {
         Ok(rows)
     }
 
+    /// Returns the customer's address of each entry of a list, sorted.
+    async fn listed(&self, query: &str) -> anyhow::Result<Vec<String>> {
+        let list = self.get(&format!("/v1/inbox?{query}")).await?;
+        let lines = list["lines"].as_array().context("no lines")?.iter();
+        let mut emails: Vec<String> = lines.map(|line| line["email"].as_str().unwrap_or_default().to_owned()).collect();
+        emails.sort();
+        Ok(emails)
+    }
+
     async fn work_on_tickets(&self) -> anyhow::Result<()> {
         let (mia, _) = self.receive("mia", "m1", None).await?;
         self.receive("mia", "m2", Some("m1")).await?;
@@ -181,5 +190,115 @@ async fn reports_exports_and_lists_agree_on_a_day_of_ordinary_work() -> anyhow::
     // Six new and one reopened, less four resolved.
     let counts = day.get("/v1/inbox/counts").await?;
     ensure!(counts["open"] == 1 && counts["waiting"] == 2 && counts["snoozed"] == 0, "{counts}");
+    // Four resolutions, less Mia's first and Zoe's, after which they wrote again.
+    let resolved = day.listed("state=closed").await?;
+    ensure!(resolved == ["mia@example.org", "noa@example.org"], "{resolved:?}");
+    // Only the unfiltered list has the spam, the merged ticket and the side conversation.
+    for (query, count) in [("state=open", 1), ("state=waiting", 2), ("state=open,waiting,closed", 5), ("limit=50", 8)] {
+        let listed = day.listed(query).await?;
+        ensure!(listed.len() == count, "{query}: {listed:?}");
+    }
+    let filtered = day.get("/v1/filtered-emails").await?;
+    let spam = &filtered["emails"][0];
+    ensure!(
+        spam["code"] == "spam" && spam.to_string().contains("Text r1") && filtered["emails"][1].is_null(),
+        "{filtered}"
+    );
+    removed_team_keeps_its_row(&day).await?;
+    day.mail.call_ok("PUT", "/v1/rules", Some(json!({ "routes": [{ "skills": ["welding"] }] }))).await?;
+    Box::pin(leavers_waiting_ticket_goes_to_whoever_ended_their_access(&day)).await?;
+    Box::pin(waiting_ticket_keeps_its_snooze_only_in_a_handover(&day)).await?;
+    day.mail.call_ok("PUT", "/v1/rules", Some(json!({ "routes": [] }))).await?;
+    rule_recognizes_a_customer_by_an_earlier_tickets_label(&day).await
+}
+
+async fn rule_recognizes_a_customer_by_an_earlier_tickets_label(day: &Day) -> anyhow::Result<()> {
+    let (first, _) = day.receive("val", "v1", None).await?;
+    day.post(&day.mail.owner, &first, "events", json!({ "label": { "label": "vip", "on": true } })).await?;
+    let when = json!([{ "fact": "label", "is": ["vip"] }]);
+    let rule = json!({ "trigger": "visitor_started", "when": when, "actions": [{ "label": "returning" }] });
+    day.mail.call_ok("PUT", "/v1/automations/vip", Some(rule)).await?;
+    day.receive("wes", "w1", None).await?;
+    day.receive("val", "v2", None).await?;
+    let has_run = async || day.listed("label=returning").await.ok().filter(|listed| !listed.is_empty());
+    let listed = wait::until("the rule runs", DEFAULT_TIMEOUT, has_run).await?;
+    ensure!(listed.iter().all(|email| email == "val@example.org"), "{listed:?}");
+    Ok(())
+}
+
+async fn removed_team_keeps_its_row(day: &Day) -> anyhow::Result<()> {
+    day.mail.call_ok("PUT", "/v1/teams/t7", Some(json!({ "name": "Returns" }))).await?;
+    day.mail.call_ok("PUT", "/v1/rules", Some(json!({ "routes": [{ "team": "t7", "skills": ["welding"] }] }))).await?;
+    let (session, _) = day.receive("tia", "t1", None).await?;
+    day.wait_until_queued(&session).await?;
+    day.answer(&day.ann, &session).await?;
+    day.resolve(&day.ann, &session).await?;
+    day.mail.call_ok("PUT", "/v1/rules", Some(json!({ "routes": [] }))).await?;
+    let teams = async || day.table("/v1/reports/export?group_by=team", &["Team"]).await;
+    let before = teams().await?;
+    ensure!(before == ["No team", "Returns", "Total"], "{before:?}");
+    day.mail.call_ok("DELETE", "/v1/teams/t7", None).await?;
+    let after = teams().await?;
+    ensure!(after == ["No team", "Returns (removed)", "Total"], "{after:?}");
+    let report = day.get("/v1/reports/summary?team=t7").await?;
+    ensure!(report["rows"][0]["name"] == "Returns", "{report}");
+    let log = day.get("/v1/audit?limit=200").await?;
+    let is_deletion = |entry: &Value| entry["target"] == r#"/v1/teams/t7 {"name":["Returns",null]}"#;
+    ensure!(log["entries"].as_array().context("no entries")?.iter().any(is_deletion), "{log}");
+    Ok(())
+}
+
+/// Adds an agent with a ticket that waits for the customer. Returns their ID and token, and the ticket's path.
+async fn add_agent_with_waiting_ticket(day: &Day, name: &str) -> anyhow::Result<(String, String, String)> {
+    let (agent, token) = add_account(&day.mail.cluster, SITE, name, "agent").await?;
+    let (session, _) = day.receive(&format!("{name}-customer"), name, None).await?;
+    day.wait_until_queued(&session).await?;
+    day.answer(&token, &session).await?;
+    let path = format!("/v1/conversations/{session}");
+    call_ok(&day.mail.cluster, &token, "PUT", &format!("{path}/ticket"), Some(json!({ "waiting": true }))).await?;
+    Ok((agent.to_string(), token, path))
+}
+
+async fn leavers_waiting_ticket_goes_to_whoever_ended_their_access(day: &Day) -> anyhow::Result<()> {
+    let me = day.get("/v1/me").await?;
+    let owner = me["agent"]["agent"].as_str().context("no agent")?;
+    for (name, method, suffix, body) in [
+        ("ivo", "DELETE", "", None),
+        ("jon", "PUT", "/suspended", Some(json!({ "suspended": true }))),
+        ("kim", "PUT", "/role", Some(json!({ "role": "viewer" }))),
+    ] {
+        let (agent, _, path) = add_agent_with_waiting_ticket(day, name).await?;
+        let until_ms = day.get(&path).await?["snoozed_until_ms"].take();
+        day.mail.call_ok(method, &format!("/v1/agents/{agent}{suffix}"), body).await?;
+        ensure!(day.listed(&format!("state=snoozed&agent={agent}")).await?.is_empty(), "{name}");
+        let waiting = day.listed(&format!("waiting_for_customer=true&agent={owner}")).await?;
+        ensure!(waiting.contains(&format!("{name}-customer@example.org")), "{name}: {waiting:?}");
+        ensure!(until_ms.is_u64() && day.get(&path).await?["snoozed_until_ms"] == until_ms, "{name}");
+    }
+    Ok(())
+}
+
+async fn waiting_ticket_keeps_its_snooze_only_in_a_handover(day: &Day) -> anyhow::Result<()> {
+    let (lea, lea_token, path) = add_agent_with_waiting_ticket(day, "lea").await?;
+    let (max, max_token, max_path) = add_agent_with_waiting_ticket(day, "max").await?;
+    let transfer = async |token: &str, path: &str, body: Value| {
+        day.mail.call(token, "POST", &format!("{path}/transfer"), Some(body)).await.map(|response| response.status)
+    };
+    let until_ms = day.get(&path).await?["snoozed_until_ms"].take();
+    ensure!(transfer(&max_token, &path, json!({})).await? == 403, "it is not Max's ticket");
+    // The second request is a retry.
+    for _ in 0..2 {
+        ensure!(transfer(&lea_token, &path, json!({ "agent": max })).await? == 200);
+    }
+    let waiting = day.listed(&format!("waiting_for_customer=true&agent={max}")).await?;
+    ensure!(waiting == ["lea-customer@example.org", "max-customer@example.org"], "{waiting:?}");
+    ensure!(until_ms.is_u64() && day.get(&path).await?["snoozed_until_ms"] == until_ms);
+
+    ensure!(transfer(&lea_token, &path, json!({ "agent": lea })).await? == 200);
+    let taken = day.get(&path).await?;
+    ensure!(taken["state"] == "open" && taken["agent"] == lea, "taking over ends the snooze: {taken}");
+    ensure!(transfer(&max_token, &max_path, json!({})).await? == 200);
+    let queued = day.get(&max_path).await?;
+    ensure!(queued["state"] == "waiting" && queued["snoozed_until_ms"].is_null(), "{queued}");
     Ok(())
 }

@@ -5,6 +5,7 @@ use super::*;
 use crate::email::inbound_mail::{MAILBOX, add_mailbox};
 use crate::requests::call_with_key;
 use base64ct::Base64;
+use harness::socket::Socket;
 
 const MIA: &str = "mia@example.org";
 
@@ -109,6 +110,56 @@ async fn submitted_ticket_is_refused_if_no_reply_could_reach_its_customer() -> a
     set_mailbox("sales", json!({ "address": "sales@shop.example" })).await?;
     refuses(json!({ "email": MIA }), "must be one of sales, support").await?;
     ensure!(call_ok(&cluster, &owner, "GET", "/v1/customers", None).await?["customers"] == json!([]));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn deferred_ticket_is_followed_only_once_a_ping_names_it() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX })).await?;
+    let (bob, token) = add_account(&mail.cluster, SITE, "bob", "agent").await?;
+    let connect = async |defer_tickets: bool| {
+        let mut socket = Socket::open(&mail.cluster.node(1).client).await?;
+        let hello = json!({ "id": 1, "hello": { "token": token, "device": "d", "defer_tickets": defer_tickets } });
+        let welcome = socket.ask(&hello, DEFAULT_TIMEOUT, &mut Vec::new()).await?;
+        let heads = welcome["welcome"]["sessions"].as_array().context("no welcome")?;
+        let sessions: Vec<Value> = heads.iter().map(|head| head["session"].clone()).collect();
+        anyhow::Ok((socket, sessions))
+    };
+    // A chat can be transferred only to an agent who is online.
+    let _online = connect(false).await?;
+    let created = mail.call_ok("POST", "/v1/tickets", Some(ticket(json!({ "email": MIA })))).await?;
+    let (new, visitor) = Person::visitor(&mail.cluster, 0).await?;
+    visitor.client.send(new.session, "Hello".to_owned()).await?;
+    let chat = json!(new.session);
+    for session in [&created["session"], &chat] {
+        let path = format!("/v1/conversations/{}/transfer", session.as_str().context("no session")?);
+        let is_followed = async || {
+            mail.call(&mail.owner, "POST", &path, Some(json!({ "agent": bob }))).await.ok()?;
+            connect(false).await.ok()?.1.contains(session).then_some(())
+        };
+        wait::until("a socket without the option follows it", DEFAULT_TIMEOUT, is_followed).await?;
+    }
+
+    let own = format!("/v1/inbox?state=open&agent={bob}");
+    let all = mail.call_ok("GET", &own, None).await?;
+    let unread = all["lines"].as_array().context("no lines")?.iter().filter(|line| line["unread"] != 0).count();
+    let counted = mail.call_ok("GET", &format!("{own}&limit=1&count_unread=true"), None).await?;
+    ensure!(unread > 0 && counted["unread"] == unread && all["unread"].is_null(), "{counted}");
+
+    let (mut socket, sessions) = connect(true).await?;
+    ensure!(sessions == [chat], "{sessions:?}");
+    let pong = socket.ask(&json!({ "id": 2, "ping": {} }), DEFAULT_TIMEOUT, &mut Vec::new()).await?;
+    ensure!(pong["pong"]["heads"][1].is_null(), "{pong}");
+    // A ping that arrives while the welcome is still being completed starts nothing, so repeat it as the console does.
+    let ping = json!({ "id": 3, "ping": { "heads": [{ "session": created["session"], "seq": 1 }] } });
+    let first_event = async || {
+        let mut pushes = Vec::new();
+        socket.ask(&ping, DEFAULT_TIMEOUT, &mut pushes).await.ok()?;
+        pushes.into_iter().find(|frame| frame["event"]["session"] == created["session"])
+    };
+    let frame = wait::until("an event of the ticket", DEFAULT_TIMEOUT, first_event).await?;
+    ensure!(frame["event"]["seq"] == 2, "{frame}");
     Ok(())
 }
 

@@ -1,9 +1,11 @@
 //! Moves an email thread to the new address of its user or sender, who remains its customer.
-//! Invariant: a reply goes to a former address only if its author names it.
+//! Invariant: a reply goes to a former address only if its author names it, and never to a removed one.
 
 use crate::apply::{Shard, Work};
+use crate::earlier::closed_threads;
 use crate::outcome::ApplyError;
 use crate::session::channels::replies::OWN_HEADERS_SCAN_MAX;
+use crate::session::channels::resend::readdress;
 use crate::session::channels::thread::contact_details;
 use crate::session::identity::visitor_facts::is_well_formed;
 use crate::session::tickets::ticket_state::push_newest;
@@ -14,6 +16,7 @@ use proto::log::command::{EventBody, Party};
 use proto::model::action::Act;
 use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailAddress, EmailHeaders, Verification};
 use proto::model::ticket_move::AddressChange;
+use proto::version::Feature;
 use std::collections::BTreeMap;
 
 /// How many of a customer's former addresses a thread remembers.
@@ -27,7 +30,8 @@ impl Shard {
         Ok(self.with_session(rows, id, |session| session.former_addresses().to_vec())?.unwrap_or_default())
     }
 
-    /// Follows the address of `user`, unless the thread has another address or parent, or has begun to expire.
+    /// Follows the address of `user`, unless the thread has another address or parent, or has begun to expire. An
+    /// empty `after` removes the address, and the thread then takes the user's next one.
     pub(in crate::session) fn change_address(
         &mut self,
         rows: &dyn Rows,
@@ -39,15 +43,27 @@ impl Shard {
         let work = &mut self.work;
         let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(()) };
         let is_users = guard.site == site && guard.link.thread().is_some_and(|thread| thread.parent == Some(user));
-        let has_address = guard.link.get().is_some_and(|link| link.to.address == change.before);
+        let before = guard.link.get().map(|link| link.to.address.clone()).unwrap_or_default();
         let has_expired = guard.open.is_none() && guard.erased > 0;
+        let follows = before == change.before || guard.is_address_removed();
+        if !is_users || !follows || has_expired {
+            return Ok(());
+        }
+        let is_removed = change.after.is_empty();
+        if is_removed || change.after == before && work.has(Feature::OpenThreads) {
+            guard.change().set_address_removed(work, is_removed);
+            return Ok(());
+        }
         let name = guard.detail("name").unwrap_or_default();
         let about = contact_details(&EmailAddress { address: change.after.clone(), name });
-        if is_users && has_address && !has_expired && is_well_formed(&about) {
+        if is_well_formed(&about) {
+            let change = AddressChange { before, after: change.after.clone() };
             let session = guard.change();
             session.about.facts = about.facts;
-            session.readdress_unsent(rows, change)?;
-            session.replace_address(work, change);
+            session.set_address_removed(work, false);
+            session.remember_replaced(rows, work)?;
+            session.readdress_unsent(rows, work, &change)?;
+            session.replace_address(work, &change);
         }
         Ok(())
     }
@@ -58,15 +74,29 @@ impl Session {
         self.link.ticket().map_or(&[], |ticket| &ticket.former_addresses)
     }
 
+    pub(in crate::session) fn is_address_removed(&self) -> bool {
+        self.link.open_thread().is_some_and(|open| open.is_address_removed)
+    }
+
+    pub(super) fn set_address_removed(&mut self, work: &Work, is_removed: bool) {
+        if self.is_address_removed() != is_removed
+            && let Some(open) = self.change_open_thread(work)
+        {
+            open.is_address_removed = is_removed;
+        }
+    }
+
     /// Changes the headers of the replies that have failed, or that no mail server has seen yet.
-    fn readdress_unsent(&mut self, rows: &dyn Rows, change: &AddressChange) -> Result<(), ApplyError> {
+    fn readdress_unsent(&mut self, rows: &dyn Rows, work: &Work, change: &AddressChange) -> Result<(), ApplyError> {
         let Some(link) = self.link.get() else { return Ok(()) };
         let waiting = link.queue.iter().filter(|queued| !self.has_started(queued)).map(|queued| queued.seq);
         let failed = link.failures.iter().filter(|failed| !failed.is_resent).map(|failed| failed.seq);
         let seqs: Vec<u64> = waiting.chain(failed).collect();
         self.amend_headers(rows, seqs, |headers| {
-            if headers.addresses().all(|one| one.address != change.after) {
-                headers.to.iter_mut().chain(&mut headers.cc).for_each(|one| replace(&mut one.address, change));
+            if work.has(Feature::OpenThreads) {
+                readdress(headers, std::slice::from_ref(&change.before), &change.after);
+            } else {
+                closed_threads::readdress(headers, change);
             }
         })
     }
@@ -120,11 +150,5 @@ impl Session {
             ticket.sender = Verification::Unknown;
         }
         self.set_distinct_askers(work, self.askers());
-    }
-}
-
-fn replace(address: &mut String, change: &AddressChange) {
-    if *address == change.before {
-        address.clone_from(&change.after);
     }
 }

@@ -31,8 +31,9 @@ proto::frozen!(OpenThreadRow = 188,);
 
 /// The size in memory.
 pub(in crate::session) fn bytes(open: &OpenThread) -> usize {
-    let addresses = open.newcomers.len() + open.linked.len() + open.teammates.len();
-    size_of::<OpenThread>() + 64 * addresses + size_of_val(&*open.moved)
+    let addresses = open.newcomers.len() + open.linked.len() + open.teammates.len() + open.replaced.len();
+    let failed: usize = open.replaced.iter().map(|one| size_of_val(&*one.failed)).sum();
+    size_of::<OpenThread>() + 64 * addresses + size_of_val(&*open.moved) + failed
 }
 
 impl Shard {
@@ -120,6 +121,10 @@ impl Session {
             }
             self.add_participant(work, address, is_third_party);
         }
+        // Someone who writes from the address expects an answer there.
+        if self.is_from_customer(email) && self.link.get().is_some_and(|link| link.to.address == email.author) {
+            self.set_address_removed(work, false);
+        }
         if self.is_from_customer(email) || seq == 1 && self.is_teammate(&email.author) {
             self.set_default_cc(self.people(recipients).others);
         }
@@ -148,6 +153,7 @@ impl Session {
             open.linked.clear();
             open.teammates.clear();
             open.offered_customer = None;
+            open.is_address_removed = false;
         }
     }
 
@@ -159,6 +165,7 @@ impl Session {
             open.newcomers.retain(|(address, _)| !addresses.contains(address));
             open.linked.retain(|address| !addresses.contains(address));
             open.teammates.retain(|address| !addresses.contains(address));
+            open.replaced.retain(|one| !addresses.contains(&one.address));
             open.offered_customer.take_if(|address| addresses.contains(address));
         }
     }

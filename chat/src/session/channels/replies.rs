@@ -67,6 +67,8 @@ pub struct EmailWork {
     pub has_started: bool,
     /// Whether the contact is neither verified nor answered.
     pub is_unverified: bool,
+    /// Whether the contact's address was removed from their user.
+    pub is_address_removed: bool,
     /// Whether the author of the first message chose to quote the email that it answers. `None`: the mailbox decides.
     pub quote: Option<bool>,
     /// One entry for each of `ChannelWork::messages`. Its `to` is empty while it needs a `ChannelChange::Address`.
@@ -246,6 +248,7 @@ impl Session {
         let quote = messages.first().and_then(|(queued, _)| self.link.ticket()?.quotes.get(&queued.seq).copied());
         Ok(EmailWork {
             is_unverified: self.is_unverified_address(),
+            is_address_removed: self.is_address_removed(),
             is_thread: self.link.thread().is_some(),
             has_started: started > 0,
             quote,

@@ -1,10 +1,11 @@
 //! Brings a chat back to agents when their reply cannot be emailed to its visitor.
-//! Invariant: only an agent's reply that the visitor has neither read nor answered does this.
+//! Invariant: only a reply of an agent or an API key that the visitor has neither read nor answered does this.
 
 use crate::apply::Work;
 use crate::earlier::OldFeature;
 use crate::outcome::ApplyError;
 use crate::session::Session;
+use crate::session::automatic::is_from_api_key;
 use crate::session::tickets::turn::Turn;
 use crate::state::rows::Rows;
 use crate::state::timers::TimerQueue;
@@ -12,6 +13,7 @@ use proto::log::command::Party;
 use proto::model::action::Act;
 use proto::model::ticket::SPAM;
 use proto::model::ticket_move::TicketMessage;
+use proto::version::Feature;
 
 /// How many of the newest events are searched for an unread reply.
 const SCAN_MAX: u64 = 200;
@@ -30,7 +32,7 @@ impl Session {
         self.log.archived.last().max(self.log.head().saturating_sub(SCAN_MAX)) + 1
     }
 
-    /// The seq of the oldest recent reply of an agent, from `first` on, that waits for a visitor whom agents still serve.
+    /// The seq of the oldest recent reply of the team, from `first` on, that waits for a visitor whom agents still serve.
     pub(crate) fn unread_reply(&self, rows: &dyn Rows, work: &Work, first: u64) -> Result<Option<u64>, ApplyError> {
         if !self.is_served(work) {
             return Ok(None);
@@ -42,6 +44,7 @@ impl Session {
             match event.body.message_author() {
                 _ if event.ts_ms + REPLY_AGE_MS_MAX < work.clock_ms => break,
                 Some(Party::Agent(_)) => oldest = Some(seq),
+                Some(Party::System) if work.has(Feature::Outbox) && is_from_api_key(&event.body) => oldest = Some(seq),
                 Some(Party::Visitor) => break,
                 _ => {}
             }

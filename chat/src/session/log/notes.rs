@@ -15,7 +15,7 @@ use crate::state::rows::Rows;
 use crate::state::timers::TimerQueue;
 use proto::client::limits::CID_BYTES_MAX;
 use proto::ids::{AttachmentId, SessionId};
-use proto::log::command::{EventBody, Party};
+use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::Act;
 use proto::model::channel::{DEVICE, DEVICE_EMAIL};
 use proto::model::ticket::SPAM;
@@ -24,6 +24,8 @@ use std::collections::BTreeMap;
 
 /// The device name of the notes with an email reply that may not join its chat. They bring the chat back to agents.
 pub const DEVICE_REFUSED_REPLY: &str = "email-refused";
+/// Replaces it for an answer to a confirmation request, which only version 7 recognizes. A resolved chat stays resolved.
+pub const DEVICE_CONFIRMATION_ANSWER: &str = "email-confirmation";
 
 const TRIMMED_CID_PREFIX: &str = "trimmed-";
 const OMISSION_CID_PREFIX: &str = "omitted-";
@@ -38,7 +40,8 @@ pub fn refused_note_cid(hash: &str) -> String {
 pub(crate) fn refused_reply_text(body: &EventBody) -> Option<&str> {
     match body {
         EventBody::Act { device, cid, act: Act::Note { text, .. }, .. }
-            if device.as_str() == DEVICE_REFUSED_REPLY && cid.as_str().starts_with(REFUSED_CID_PREFIX) =>
+            if [DEVICE_REFUSED_REPLY, DEVICE_CONFIRMATION_ANSWER].contains(&device.as_str())
+                && cid.as_str().starts_with(REFUSED_CID_PREFIX) =>
         {
             Some(text.split_once("\n\n").map_or(text, |(_, own)| own))
         }
@@ -85,12 +88,19 @@ impl Session {
         timers: &mut TimerQueue,
         seq: u64,
     ) -> Result<(), ApplyError> {
-        let id = self.id;
-        let is_refused_reply = self.log.find(rows, id, seq)?.is_some_and(
-            |note| matches!(&note.body, EventBody::Act { device, .. } if device.as_str() == DEVICE_REFUSED_REPLY),
-        );
-        if is_refused_reply {
-            self.review_chat(work, timers, seq);
+        let Some(note) = self.log.find(rows, self.id, seq)? else { return Ok(()) };
+        let EventBody::Act { device, .. } = &note.body else { return Ok(()) };
+        let answers_confirmation = device.as_str() == DEVICE_CONFIRMATION_ANSWER
+            && work.has(Feature::Outbox)
+            && refused_reply_text(&note.body).is_some();
+        let is_refused_reply = device.as_str() == DEVICE_REFUSED_REPLY;
+        match self.last_agent {
+            // The visitor would see an agent join without a message, and the sender may be a stranger.
+            Some(agent) if answers_confirmation && self.open.is_none() && !self.has_status(SPAM) => {
+                work.mail(Mail::Mentioned { agent, site: self.site, session: self.id, seq });
+            }
+            _ if answers_confirmation || is_refused_reply => self.review_chat(work, timers, seq),
+            _ => {}
         }
         Ok(())
     }

@@ -17,7 +17,7 @@ use proto::model::channel::{ChannelChange, FailureReason};
 use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailAddress, Verification};
 use proto::version::Feature;
 
-/// The device name of the note that records the change. A resend reads the note's first address as the former one.
+/// The device name of the note that records the change.
 pub(in crate::session) const DEVICE: &str = "new-customer";
 const NOT_SENT: &str = "the customer was changed before this was sent: resending it reaches the new customer";
 const NOT_SENT_IN_VERSION_6: &str =
@@ -51,6 +51,7 @@ impl Shard {
         let work = &mut self.work;
         session.hand_off(id, work, &mut self.timers, HandoffReason::TakenOver, None);
         session.hold_queued(rows, work, &mut self.timers)?;
+        session.remember_replaced(rows, work)?;
         session.replace_contact(work, contact);
         drop(guard);
         self.report_participants(rows, id)

@@ -12,10 +12,11 @@ use crate::session::{self, Session};
 use crate::state::rows::{OpenRow, Rows};
 use crate::state::state_hash::Note;
 use proto::ids::{AgentId, SessionId};
-use proto::log::command::{Mail, Party};
+use proto::log::command::{EventBody, Mail, Party};
 use proto::model::ownership::{Load, OwnerRequest};
-use proto::model::ticket::LEFT;
+use proto::model::ticket::{LEFT, UNREAD};
 use proto::testing::mutants::Mutant;
+use proto::version::Feature;
 
 impl Session {
     pub(crate) fn is_ticket(&self, work: &Work) -> bool {
@@ -64,6 +65,17 @@ impl Session {
         Ok(true)
     }
 
+    /// Whether the visitor has waited since `since_ms` or longer, and the agent has had the conversation for as long.
+    fn has_waited_since(&self, rows: &dyn Rows, since_ms: u64) -> Result<bool, ApplyError> {
+        if !matches!(self.turn(), Turn::Owed { since_ms: asked_ms } if asked_ms <= since_ms) {
+            return Ok(false);
+        }
+        let last = self.find_last(rows, self.id, self.log.head(), |event| {
+            event.ts_ms <= since_ms || matches!(event.body, EventBody::Assigned { .. })
+        })?;
+        Ok(last.is_none_or(|event| event.ts_ms <= since_ms))
+    }
+
     fn send_load(&self, work: &mut Work, load: Load) {
         if let Some(OpenRow { number: conversation, part, agent: Some(_), .. }) = self.open {
             work.mail(Mail::Load { site: self.site, session: self.id, conversation, part, load });
@@ -100,7 +112,7 @@ impl Shard {
         request: OwnerRequest,
     ) -> Result<(), ApplyError> {
         let work = &mut self.work;
-        let Some(session) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(()) };
+        let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(()) };
         let Some(open) = session.open.filter(|open| (open.number, open.agent) == (conversation, Some(agent))) else {
             return Ok(());
         };
@@ -120,7 +132,14 @@ impl Shard {
             OwnerRequest::RequeueUnansweredChat => {
                 !session.is_ticket(work) && session.lacks_message_from(rows, agent, open.first_seq)?
             }
+            OwnerRequest::RequeueWaitingChat { since_ms } => {
+                !session.is_ticket(work) && session.has_waited_since(rows, since_ms)?
+            }
         };
+        // Agents share one read cursor, and the next agent has not seen what this one has read.
+        if is_requeued && work.has(Feature::DeskDefaults) && session.turn() != Turn::Theirs {
+            session.change().set_mark(UNREAD, Some("true".to_owned()));
+        }
         drop(session);
         if is_requeued {
             self.release(rows, id, Party::System, None)?;

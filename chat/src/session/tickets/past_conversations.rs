@@ -21,7 +21,7 @@ use proto::model::ticket::SPAM;
 use proto::peer::report::{ConversationSummary, ConversationTimes};
 use proto::version::Feature;
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The changes that are not written yet, by session and conversation.
 pub(crate) type PastConversations = Table<(SessionId, u64), PastChange>;
@@ -163,6 +163,28 @@ impl Shard {
             self.change_past(row, true);
         }
         Ok(())
+    }
+
+    /// The labels of all conversations of these sessions. Those of other sites are ignored.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn labels_of(&self, rows: &dyn Rows, site: SiteId, ids: &[SessionId]) -> Result<BTreeSet<String>, ApplyError> {
+        let mut labels = BTreeSet::new();
+        for &id in ids {
+            let last = self.with_session(rows, id, |session| (session.site == site).then(|| session.labels.clone()))?;
+            let Some(last) = last.flatten() else { continue };
+            let mut past = BTreeMap::new();
+            scan(rows, &keys::past_conversations(id), None, |row| {
+                past.insert(row.conversation, row.entry.row.labels);
+                past.len() < INBOX_SCAN_MAX
+            })?;
+            for (_, change) in self.past_conversations.range((id, 0)).take_while(|(key, _)| key.0 == id) {
+                let kept = if change.is_deleted { Vec::new() } else { change.row.entry.row.labels.clone() };
+                past.insert(change.row.conversation, kept);
+            }
+            labels.extend(past.into_values().flatten().chain(last));
+        }
+        Ok(labels)
     }
 
     fn change_past(&mut self, row: PastConversationRow, is_deleted: bool) {

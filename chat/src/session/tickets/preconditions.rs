@@ -79,7 +79,7 @@ impl Shard {
         // If this request was applied before, it made the first change.
         match since.changes.first() {
             None if since.none_was_open => Ok(Reply::Rejected(Rejection::ConversationClosed)),
-            None => self.reassign(rows, id, agent),
+            None => self.hand_over(rows, id, agent),
             Some(Change::Assigned(to)) if *to == agent => Ok(Reply::Done),
             Some(_) => Ok(Reply::Rejected(Rejection::Changed)),
         }
@@ -96,8 +96,13 @@ impl Shard {
         team: Option<TeamId>,
     ) -> Result<Reply, ApplyError> {
         let since = self.since(rows, id, seen)?;
+        let is_snoozed = self.with_session(rows, id, |one| one.open.is_some_and(|open| open.snoozed.is_some()))?;
+        // A queued conversation changes its team. The queue has no snoozed conversations, so a snooze ends.
+        let can_move = is_snoozed == Some(true) || team.is_some();
+        let moves_unassigned = can_move && by == Party::System && self.work.has(Feature::DeskDefaults);
         match since.changes.first() {
             None if since.none_was_open => Ok(Reply::Rejected(Rejection::ConversationClosed)),
+            None if moves_unassigned => self.queue_for_team(rows, id, team),
             None => self.release(rows, id, by, team),
             Some(Change::Queued) => Ok(Reply::Done),
             Some(_) => Ok(Reply::Rejected(Rejection::Changed)),

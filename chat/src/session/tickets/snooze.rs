@@ -1,17 +1,19 @@
 //! Snoozes conversations, and returns snoozed and closed ones to the desk, which prefers their previous agent.
 //! Invariant: a snoozed conversation has no agent and is not at the desk. It returns when the snooze expires, when its
-//! visitor writes, or when someone reopens or reassigns it.
+//! visitor writes, or when someone reopens it, takes it over or queues it. A handover keeps the snooze.
 
 use crate::apply::{Shard, Work};
-use crate::outcome::ApplyError;
+use crate::outcome::{ApplyError, Reply};
 use crate::session::{self, Session};
 use crate::state::rows::{OpenRow, Rows, SnoozeRow, TimerRow};
 use crate::state::timers::{TimerKey, TimerQueue};
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
+use proto::model::action::Act;
 use proto::model::desk::RoutingRequest;
 use proto::model::notice::Notice;
 use proto::model::ticket::{STATUS, WAITING};
+use proto::version::Feature;
 
 /// A site ID that no real site has. It gives a session's wake-up timer a different row from a desk timer for the same
 /// time, even in the same shard.
@@ -25,8 +27,14 @@ fn wake_at(due_ms: u64, session: SessionId) -> TimerKey {
 }
 
 impl Session {
-    /// Snoozes the open conversation for its agent.
+    /// Snoozes the open conversation for its agent, or moves the end of its snooze.
     pub(crate) fn snooze(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue, until_ms: u64) {
+        if let Some(OpenRow { number: conversation, part, snoozed: Some(snoozed), .. }) = &mut self.open {
+            timers.remove(wake_at(snoozed.until_ms, id), work.tick);
+            snoozed.until_ms = until_ms;
+            timers.put(wake_at(until_ms, id), work.tick, TimerRow::Wake { conversation: *conversation, part: *part });
+            return;
+        }
         let Some((open, agent)) = self.open.and_then(|open| Some((open, open.agent?))) else { return };
         let (conversation, part) = (open.number, open.part + 1);
         let snoozed = Some(SnoozeRow { agent, until_ms });
@@ -35,6 +43,13 @@ impl Session {
         // The desk treats the conversation as done until it comes back.
         work.mail(Mail::ConversationClosed { site: self.site, session: id, conversation, agent: Some(agent) });
         work.mail(Mail::Unassigned { agent, session: id, conversation });
+    }
+
+    /// Turns a wait for the customer into an ordinary snooze.
+    pub(in crate::session) fn end_waiting_status(&mut self) {
+        if self.open.is_some_and(|open| open.snoozed.is_some()) && self.has_status(WAITING) {
+            self.clear_mark(STATUS);
+        }
     }
 
     /// Ends the snooze, and returns the agent who snoozed the conversation. The caller decides where the conversation
@@ -116,6 +131,28 @@ impl Session {
 }
 
 impl Shard {
+    /// Like `reassign`, but a snoozed conversation stays snoozed for its new agent.
+    pub(super) fn hand_over(&mut self, rows: &dyn Rows, id: SessionId, agent: AgentId) -> Result<Reply, ApplyError> {
+        let snooze = |session: &Session| {
+            let open = session.open?;
+            Some((open.number, open.snoozed?.until_ms, session.has_status(WAITING)))
+        };
+        let before = self.with_session(rows, id, snooze)?.flatten().filter(|_| self.work.has(Feature::DeskDefaults));
+        let reply = self.reassign(rows, id, agent)?;
+        let work = &mut self.work;
+        if let Some((conversation, until_ms, is_waiting)) = before
+            && let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)?
+        {
+            let session = guard.change();
+            if is_waiting {
+                session.log_mark(work, STATUS, Some(WAITING));
+            }
+            session.log_act(id, work, Party::System, Act::Snooze { conversation, until_ms });
+            session.snooze(id, work, &mut self.timers, until_ms);
+        }
+        Ok(reply)
+    }
+
     /// Wakes a conversation whose snooze has expired, unless it has changed since.
     pub(crate) fn wake_due(
         &mut self,

@@ -10,6 +10,7 @@ spec:
   rules:
     - matches:
         - path: {type: PathPrefix, value: /}
+      {{- /* GKE rejects `timeouts`, and its own is 30 s. Source: kserve/kserve#5311, kubernetes-sigs/gateway-api#1612. */}}
       {{- if and .Values.httpRoute.requestTimeout (not .Values.httpRoute.gkeHealthCheck) }}
       timeouts:
         request: {{ .Values.httpRoute.requestTimeout | quote }}

@@ -10,8 +10,10 @@ const TOPMOST: &str = "topmost";
 /// Microsoft reports the second for a domain that has no DMARC policy, but would pass.
 const PASSES: [&str; 2] = ["dmarc=pass", "dmarc=bestguesspass"];
 /// Fastmail, Mailgun and Yahoo name the machine that received the email, such as `mxa.mailgun.org`.
+/// Source for Mailgun: LanternOps/breeze#2099.
 const SERVER_POOLS: [&str; 3] = ["*.messagingengine.com", "*.mailgun.org", "*.yahoo.com"];
 /// The starts of the results that Fastmail reports in three headers above the one with SPF, DKIM and DMARC.
+/// Source: NousResearch/hermes-agent#68606.
 const OTHER_CHECKS: [&str; 3] = ["x-", "bimi=", "arc="];
 /// The longest name of a server, in bytes. Source: RFC 1035.
 const NAME_BYTES_MAX: usize = 253;

@@ -124,7 +124,7 @@ pub async fn link_ticket(
     add_note_or(Notice::EmailReplyRefused, host, (to.site, to.session), cid, text).await
 }
 
-/// Stores a reply that may not join its conversation as private notes, which bring that conversation back to agents.
+/// Stores a reply that may not join its conversation as private notes, which alert its agents.
 /// Its sender gets no access to it.
 async fn note_refused(
     host: &impl Host,
@@ -136,6 +136,7 @@ async fn note_refused(
     let session = to.session;
     let visitor = Visitor { site: to.site, session, id: to.visitor, is_on_platform: false };
     let from = one_line(&reply.from);
+    let device = if reply.is_invited { chat::DEVICE_REFUSED_REPLY } else { chat::DEVICE_CONFIRMATION_ANSWER };
     let sent = sent.await?;
     let (content, reply) = host.parse(move || (reply.content(&sent), reply)).await?;
     let mut content = content?;
@@ -147,7 +148,7 @@ async fn note_refused(
             "An email reply from {from} was refused: {reason}. Replies in this chat go only to its visitor, who may be \
              someone else."
         );
-        Box::pin(store_as_notes(host, (visitor, chat::DEVICE_REFUSED_REPLY), &id, &heading, content)).await?;
+        Box::pin(store_as_notes(host, (visitor, device), &id, &heading, content)).await?;
     }
     Ok(())
 }
@@ -203,7 +204,7 @@ pub(super) async fn store_as_notes(
     let mut first: Option<u64> = None;
     for (number, part) in parts(&text).into_iter().enumerate() {
         let cid = derive_cid(&format!("{id} text {number}"));
-        let is_listed = number == 0 && device == chat::DEVICE_REFUSED_REPLY;
+        let is_listed = number == 0 && [chat::DEVICE_REFUSED_REPLY, chat::DEVICE_CONFIRMATION_ANSWER].contains(&device);
         let note = Command::Act {
             session,
             site: Some(site),

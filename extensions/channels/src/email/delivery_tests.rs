@@ -164,6 +164,19 @@ fn citing(kind: &str, sender: &str, headers: &str) -> Reply {
 }
 
 #[test]
+fn answer_to_a_confirmation_request_is_refused_and_kept_as_a_note() {
+    let host = FakeHost::default();
+    let (to, _) = reply_to_ada("ada@example.org", WITH_FILE);
+    let sent = async { Ok(SentText { session: to.session.to_string(), ..SentText::default() }) };
+    let refused = deliver(&host, &to, citing("ask", "ada@example.org", ""), sent).now_or_never().unwrap();
+    assert_eq!(refused.unwrap_err().status, 403);
+    let [note] = &events(&host)[..] else { panic!("{:?}", events(&host)) };
+    assert!(note.starts_with("note: ") && note.ends_with("Blue."), "{note}");
+    let first = host.state().events[0].clone();
+    assert!(matches!(first, Command::Act { device, .. } if device.as_str() == chat::DEVICE_CONFIRMATION_ANSWER));
+}
+
+#[test]
 fn only_the_recipients_own_answer_continues_the_chat() {
     let (to, _) = reply_to_ada("ada@example.org", WITH_FILE);
     let failed = "Authentication-Results: mx.shop.example; dmarc=fail\r\n";

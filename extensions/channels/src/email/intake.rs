@@ -276,7 +276,9 @@ impl<H: Host> Intake<'_, H> {
             if verification == Verification::Unknown && is_contact && is_from_person && !may_be_answered {
                 Box::pin(crate::gate::allow_acknowledgment(host, account, session, &cid)).await?;
             }
-            if !is_for_bots {
+            // No bot has a thread before the email that starts it.
+            let starts_thread = place.is_thread && place.state.head == 0 && headers.references.is_empty();
+            if !is_for_bots && !starts_thread {
                 let handoff = Command::Handoff { session, seen: u64::MAX, reason: HandoffReason::LowConfidence };
                 inbound::propose(host, session, handoff).await?;
             }

@@ -456,3 +456,33 @@ fn user_with_a_new_address_stays_the_customer_of_their_earlier_emails() {
     assert!(desk.is_owed(ticket) && desk.ticket_of(ticket).awaiting.is_empty());
     assert_eq!(desk.reply(ticket, "again").1, [NOA]);
 }
+
+#[test]
+fn users_ticket_emails_no_removed_address_and_takes_the_next_one() {
+    for (entered, has_written) in [(Some(NOA), false), (Some(MIA), false), (None, true)] {
+        let desk = Desk::with_moves();
+        desk.host.set_version(proto::version::VERSION_MAX);
+        desk.set_user(&[("user", "17"), ("email", MIA)]);
+        let ticket = desk.submit_for_user("a", MIA);
+        let (_, _, id) = desk.reply(ticket, "rest");
+        let values = vec![("email".to_owned(), None)];
+        let change = Box::new(CustomerChange::Set { by: Party::System, create: None, values });
+        desk.host.apply(Command::Customer { session: USER, site: desk.account.site, change }).unwrap();
+        desk.deliver_mail();
+        desk.write(ticket, "Are you there?", None);
+        let permitted = || {
+            let work = desk.host.read(|shard, rows| shard.channel_work(rows, ticket)).unwrap().unwrap();
+            let mut batch = Batch::next(&desk.account, &work, 60_000).unwrap().unwrap();
+            ready(batch.remove_erased(&desk.host, &desk.account, &work)).ok()?;
+            Some(work.email.unwrap().headers.remove(0).to)
+        };
+        assert_eq!(permitted(), None);
+        if let Some(address) = entered {
+            desk.set_user(&[("email", address)]);
+        }
+        if has_written {
+            assert_eq!(desk.receive(email(MIA, 1, &format!("In-Reply-To: <{id}>\r\n"), "Any news?")), ticket);
+        }
+        assert_eq!(permitted().unwrap(), [entered.unwrap_or(MIA)]);
+    }
+}

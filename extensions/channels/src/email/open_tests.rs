@@ -410,9 +410,11 @@ fn bounced_reply_is_resent_to_the_corrected_customer() {
     let change = |change| ready(inbound::change(&desk.host, &desk.account, session, change)).unwrap();
     change(ChannelChange::Failed { seq, attempt: 0, reason: FailureReason::Unreachable, detail: "550".into() });
     desk.give_to(session, Vec::new(), MIA_AT_WORK).unwrap();
+    assert_eq!(desk.email_state(session).open.former_addresses_of(seq), [MIA]);
     change(ChannelChange::Resend { seq });
     let work = desk.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().unwrap();
     assert_eq!(work.email.unwrap().headers[0].to, [MIA_AT_WORK]);
+    assert!(desk.email_state(session).open.former_addresses_of(seq).is_empty());
 }
 
 #[test]
@@ -537,4 +539,19 @@ fn move_restores_the_cc_that_the_email_had_replaced() {
     assert_eq!(desk.thread_of(thread).cc, [EVE]);
     desk.move_out(thread, desk.headers(thread)[1].of).unwrap();
     assert_eq!(desk.reply(thread, "rest").1, [MIA, NOA]);
+}
+
+#[test]
+fn ticket_that_only_a_teammates_email_vouches_for_gets_no_rating_request() {
+    for is_verified in [false, true] {
+        let desk = Desk::with_open_threads();
+        if is_verified {
+            desk.receive(email(MIA, 1, PASS, "My door"));
+        }
+        let session = desk.receive(bens_answer(""));
+        desk.host.apply(Command::Close { session, by: Party::System }).unwrap();
+        let work = desk.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().unwrap();
+        assert_eq!(work.messages.len(), 1);
+        assert_eq!(work.withheld, (!is_verified).then_some(chat::Withheld::Unverified));
+    }
 }

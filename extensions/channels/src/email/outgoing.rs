@@ -167,7 +167,7 @@ impl Batch {
     /// Removes the erased people from the recipients. Returns those whom the author had chosen, each as
     /// `address: reason`.
     /// # Errors
-    /// The first recipient was erased, or a shard has no leader.
+    /// The first recipient was erased, the customer's address was removed, or a shard has no leader.
     pub async fn remove_erased(
         &mut self,
         host: &impl Host,
@@ -175,6 +175,11 @@ impl Batch {
         work: &ChannelWork,
     ) -> Result<Vec<String>, Failure> {
         let Some(headers) = &mut self.headers else { return Ok(Vec::new()) };
+        let is_removed = work.email.as_ref().is_some_and(|email| email.is_address_removed);
+        if is_removed && recipients_of(headers).any(|one| *one == work.link.to.address) {
+            let detail = "this address was removed from the customer: give them an address, and resend the email";
+            return Err(Failure::Refused(FailureReason::Other, detail.into()));
+        }
         let chosen_ms = work.messages[0].1.as_ref().filter(|_| headers.signature.is_some()).map(|event| event.ts_ms);
         // A quoted email may be older than an erasure.
         let has_quote = work.messages[0].1.as_deref().and_then(reply_to).is_some();
@@ -215,11 +220,15 @@ impl Batch {
         let is_wanted = choice.unwrap_or_else(|| super::Mailbox::has_quoting(account));
         let reply = work.messages[0].1.as_deref().filter(|event| is_wanted && is_reply(event));
         let Some((reply, headers)) = reply.zip(self.headers.as_ref()) else { return Ok(()) };
-        let quote = match Quote::find(host, account, session, reply).await {
+        let mut quote = match Quote::find(host, account, session, reply).await {
             Err(error) if error.is_temporary() && choice.is_some() => return Err(Failure::retry(error.detail)),
             found => found.ok().flatten(),
         };
         let recipients: Vec<&str> = recipients_of(headers).map(String::as_str).collect();
+        let customer = work.link.to.address.as_str();
+        if let Some(quote) = quote.as_mut().filter(|_| recipients.contains(&customer)) {
+            quote.narrow_to(account, customer);
+        }
         self.quote = quote.filter(|quote| choice.is_some() || quote.is_known_to(&recipients));
         if let Some(quote) = &mut self.quote {
             let earlier = quote.add_earlier(host, account, session, reply.seq, &recipients);

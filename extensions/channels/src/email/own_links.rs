@@ -1,5 +1,7 @@
 //! Recognizes the links of our emails in a quotation. They contain credentials.
 
+/// The query parameter of the link to a visitor's page. It opens the widget (`web/loader/loader.ts`).
+pub const OPEN_CHAT_PARAMETER: &str = "everdesk_chat=open";
 /// Paths of the links in our emails.
 const LINK_PATHS: [&str; 2] = ["/v1/unsubscribe/", "/v1/files/"];
 /// Minimum length of the last line of a wrapped link, in bytes. A shorter line could be an answer.
@@ -13,6 +15,7 @@ const PLACEHOLDER: &str = "[link]";
 /// Whether the text has one of our links, which may be wrapped inside the session id.
 pub(super) fn is_own_link(text: &str, session: &str) -> bool {
     text.contains(session)
+        || text.contains(OPEN_CHAT_PARAMETER)
         || LINK_PATHS.iter().filter_map(|path| text.split_once(path)).any(|(_, rest)| session.starts_with(rest))
 }
 
@@ -48,8 +51,11 @@ pub(super) fn without_own_links(text: &str, session: &str) -> String {
     replace_own_links(text, session, PLACEHOLDER)
 }
 
-/// The text that follows a link's credential. `None`: the link is incomplete.
+/// The text that follows a link's credential, or the end of a link to a page. `None`: the link is incomplete.
 pub(super) fn after_credential(link: &str) -> Option<&str> {
+    if let Some((_, rest)) = link.split_once(OPEN_CHAT_PARAMETER) {
+        return Some(if rest.starts_with('#') { "" } else { rest });
+    }
     link.rmatch_indices('=').find_map(|(at, _)| {
         let value = &link[at + 1..];
         // Redacted digits are `x`.

@@ -22,6 +22,16 @@ fn extract(text: &str) -> ReplyText {
 }
 
 #[test]
+fn link_to_the_visitors_page_is_recognized_without_a_session() {
+    let sent =
+        SentText { session: SESSION.into(), paragraphs: vec!["View conversation:".into()], ..SentText::default() };
+    for url in ["https://shop.example/?everdesk_chat=open", "https://shop.example/?q=1&everdesk_chat=open#/cart"] {
+        let found = extract_reply_text(&format!("Thanks\n\nView conversation: {url}"), &sent);
+        assert_eq!(found, ReplyText { text: "Thanks".into(), ..ReplyText::default() });
+    }
+}
+
+#[test]
 fn attribution_with_only_a_name_is_recognized_above_a_mailboxs_email() {
     let ours = "How would you rate our help?";
     let sent = SentText { address: "desk@shop.example".into(), paragraphs: vec![ours.into()], ..SentText::default() };

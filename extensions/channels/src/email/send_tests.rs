@@ -460,3 +460,17 @@ fn subject_of_a_reply_does_not_rename_the_ticket() {
     assert_eq!(desk.receive(email(MIA, 2, &answering(1), "One more thing")), session);
     assert_eq!(desk.ticket_of(session).subject.as_deref(), Some("Topic 1"));
 }
+
+#[test]
+fn customer_of_a_forward_is_quoted_without_the_teammates_words() {
+    let desk = quoting_desk();
+    desk.host.set_version(proto::version::Feature::OpenThreads.since());
+    desk.host.fake.state().teammates.insert(NOA.into());
+    let body = format!("She is rude\r\n\r\nFrom: Mia <{MIA}>\r\nSubject: Door\r\n\r\nIt is broken");
+    let thread = desk.receive(email(NOA, 1, "", &body));
+    desk.give_to(thread, Vec::new(), MIA).unwrap();
+    desk.write(thread, "We will repair it.", None);
+    for body in bodies(&desk.send_next(thread)) {
+        assert!(body.contains("It is broken") && !body.contains("rude") && !body.contains(NOA), "{body}");
+    }
+}

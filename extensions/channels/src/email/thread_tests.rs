@@ -489,3 +489,14 @@ fn released_email_is_no_duplicate_of_its_placeholder() {
     parts.separate_from_placeholder(filtered::UNREADABLE);
     assert!(matches!(desk.try_accept(parts).unwrap(), Arrival::Message(_, Stored { dup: false, .. })));
 }
+
+#[test]
+fn email_that_starts_a_thread_proposes_no_handoff() {
+    let [starting, citing] = [String::new(), answering(9)].map(|headers| {
+        let desk = Desk::new();
+        *desk.host.commands_left.lock() = Some(100);
+        desk.receive(email(MIA, 1, &headers, "Hello"));
+        100 - desk.host.commands_left.lock().unwrap()
+    });
+    assert_eq!(starting + 1, citing);
+}

@@ -80,7 +80,7 @@ impl List {
 }
 
 /// Reads a list that is usually short, such as the labels or a contact's notes. Depending on the list and on Chatwoot's
-/// version, it is an array, or an object with a `payload` and possibly pages.
+/// version, it is an array, or an object with a `payload` and possibly pages. Source: Chatwoot's `notes_controller.rb`.
 pub fn read_short(get: impl Fn(&str) -> Answer, path: &str) -> anyhow::Result<Result<Vec<Value>, Refusal>> {
     let mut all: Vec<Value> = Vec::new();
     let mut ids = BTreeSet::new();

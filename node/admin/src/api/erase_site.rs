@@ -13,13 +13,16 @@ use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_services::resources::remove_all as remove_resources;
-use node_sockets::calls::meta::{propose, read_meta};
+use node_sockets::calls::meta::{propose, read_meta, unexpected};
 use node_sockets::calls::session_list::{SessionsRequest, find_sessions};
 use node_sockets::calls::sessions::read_session;
+use node_sockets::calls::shards::{call_shard, done};
 use proto::ids::{AgentId, SessionId, SiteId};
-use proto::log::command::{AccountChange, ChangedBy, Command, MetaCommand, Role, SiteChange};
+use proto::log::command::{AccountChange, ChangedBy, Command, MetaCommand, Role, SiteChange, Target};
 use proto::model::desk::SiteRules;
 use proto::model::restore_record::RestoreRecord;
+use proto::peer::{ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -80,6 +83,7 @@ async fn erase(app: Data<App>, Tenant(site): Tenant, query: Query<EraseQuery>) -
     sessions.buffer_unordered(ERASE_CONCURRENCY).try_collect::<()>().await?;
     if found.next.is_none() {
         remove_accounts(app, site).await?;
+        erase_audit_values(app, site).await?;
         record_erasure(app, site).await?;
         clear_desk(app, site).await?;
     }
@@ -109,6 +113,26 @@ async fn remove_accounts(app: &App, site: SiteId) -> Result<(), Problem> {
         propose(app, command).await?;
     }
     node_api::sign_in::remove_settings(app, site).await
+}
+
+/// Removes the changed values from a site's audit log. Before version 7, it has no texts.
+async fn erase_audit_values(app: &App, site: SiteId) -> Result<(), Problem> {
+    if !app.cluster.has(Feature::AuditTexts) {
+        return Ok(());
+    }
+    if !app.cluster.wait_for_queued_audit(site).await {
+        return Err(Problem::unavailable("entries of the site's audit log are still queued: try again in a moment"));
+    }
+    let shard = app.cluster.router.shard_of(Target::Desk(site));
+    let mut after = 0;
+    loop {
+        let step = ShardCall::Propose(Command::EraseAuditValues { site, after });
+        let ShardReply::Audited { seq } = done(call_shard(app, shard, step).await)? else { return Err(unexpected()) };
+        if seq <= after {
+            return Ok(());
+        }
+        after = seq;
+    }
 }
 
 /// Removes the teams and rules of a site, and the texts and settings that it stores.

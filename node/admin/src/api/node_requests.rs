@@ -1,15 +1,26 @@
 //! The peer requests that collect the cluster status from each node.
 
+use cluster::node::ClusterNode;
 use node_base::peer_request::PeerRequest;
-use node_base::telemetry::warnings::Warning;
+use node_base::telemetry::warnings::{self, Warning};
 use node_bots::encoder::EncoderStatus;
 use node_listeners::https::HttpsStatus;
 use proto::ids::NodeId;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 
 /// Requests a node's warnings with their causes.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct WarningsRequest;
+
+impl WarningsRequest {
+    /// Omits the warnings that a node of the previous release could not decode.
+    pub fn answer(&self, node: &ClusterNode) -> Vec<Warning> {
+        let mut all = warnings::all();
+        all.retain(|warning| !matches!(warning, Warning::ArchiveLost { .. }) || node.has(Feature::LostObjectWarning));
+        all
+    }
+}
 
 impl PeerRequest for WarningsRequest {
     const NAME: &str = "warning_causes";

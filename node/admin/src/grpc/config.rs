@@ -9,8 +9,9 @@ use node_base::http::problem::Problem;
 use node_base::settings::Setting;
 use node_services::app::App;
 use node_services::auth::access::Caller;
+use node_services::http::changes::record;
 use node_services::http::json_errors;
-use node_sockets::calls::meta::{META_TIMEOUT, propose, read_meta};
+use node_sockets::calls::meta::{self, META_TIMEOUT, propose, read_meta};
 use proto::ids::SiteId;
 use proto::log::command::{ConfigChange, MetaCommand};
 use serde_json::{Value, json};
@@ -84,10 +85,19 @@ pub async fn put(
     };
     let request =
         node_services::audit::new_action_id().map_err(|_| Problem::fault("failed to generate random bytes"))?;
+    let before = read_meta(&app, |state| audited(state, site))?;
     match propose(&app, MetaCommand::PutConfig { expected, request, change }).await {
-        Err(problem) if problem.detail == STALE_REVISION => Err(Problem::conflict(STALE_REVISION)),
-        result => result.map(|_| HttpResponse::NoContent().finish()),
-    }
+        Err(problem) if problem.detail == STALE_REVISION => return Err(Problem::conflict(STALE_REVISION)),
+        result => result?,
+    };
+    meta::catch_up(&app).await;
+    record(&before, &read_meta(&app, |state| audited(state, site))?);
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// The settings as the audit log compares them.
+fn audited(state: &MetaState, site: SiteId) -> Value {
+    if site == CLUSTER_SETTINGS { json!({ "setting": values(state, site) }) } else { json!(site::view(state, site)) }
 }
 
 fn cluster_change(values: Values) -> Result<ConfigChange, Problem> {

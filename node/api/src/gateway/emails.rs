@@ -1,6 +1,7 @@
 //! Handles visitors' requests to read or email their transcript, unsubscribe, and confirm an address.
 //! Invariant: the caller has the visitor's token, or the secret from an email to this visitor.
 
+use super::link_page::{LinkPage, paragraph, prompt};
 use actix_web::http::{StatusCode, header};
 use actix_web::web::{self, Data, Json, Path, Query, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse};
@@ -11,7 +12,7 @@ use cluster::shard::now_ms;
 use knowledge::html::escape;
 use lettre::Address;
 use node_base::http::problem::Problem;
-use node_channels::mailer::compose::{self, Site, page};
+use node_channels::mailer::compose::{self, Site};
 use node_channels::mailer::{Transport, address, site_email_settings};
 use node_services::app::App;
 use node_services::attachments::only;
@@ -19,7 +20,7 @@ use node_services::auth::visitor_login::{authenticate, check_open};
 use node_services::http::extractors::Answer;
 use node_services::http::registry::register_public;
 use node_services::http::route::{Open, Route};
-use node_services::transcript::texts::{self, Texts};
+use node_services::transcript::texts::Texts;
 use node_services::transcript::{
     Earlier, Format, Reader, answer, clock_and_names, conversation, fact, newest_with_earlier, visitor_name,
 };
@@ -30,7 +31,7 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Party, SecretBytes, Target};
 use proto::model::action::{Act, Whose};
 use proto::model::directory::IdentifierKind;
-use proto::model::email::{EmailChange, EmailLanguage};
+use proto::model::email::EmailChange;
 use proto::model::outbox::OutboxChange;
 use proto::peer::{Refused, ShardCall, ShardReply};
 use proto::version::Feature;
@@ -299,47 +300,24 @@ impl LinkQuery {
     }
 }
 
-/// A page in the browser's language, or in English and Chinese if it sends none. It may load nothing and may not be
-/// shown in a frame.
-fn localized_page(request: &HttpRequest, content: impl Fn(&Texts) -> String) -> HttpResponse {
-    let accepted = request.headers().get(header::ACCEPT_LANGUAGE).and_then(|value| value.to_str().ok());
-    let languages = match accepted.and_then(|list| list.split([',', ';']).next()) {
-        Some(tag) => vec![texts::for_reader(Some(tag.trim()), EmailLanguage::English)],
-        None => vec![texts::of(EmailLanguage::English), texts::of(EmailLanguage::Chinese)],
-    };
-    let body: String = languages.iter().map(|texts| content(texts)).collect();
-    HttpResponse::Ok()
-        .content_type("text/html; charset=utf-8")
-        .insert_header((
-            header::CONTENT_SECURITY_POLICY,
-            "default-src 'none'; form-action 'self'; frame-ancestors 'none'",
-        ))
-        .insert_header((header::X_CONTENT_TYPE_OPTIONS, "nosniff"))
-        .insert_header((header::REFERRER_POLICY, "no-referrer"))
-        .body(page(languages[0].lang, &body))
-}
-
-fn button(label: &str) -> String {
-    format!("<form method=\"post\"><p><button>{}</button></p></form>\n", escape(label))
-}
-
 /// `GET /v1/unsubscribe/{session}`: a page with a button. A GET must change nothing, because scanners open the links in
 /// emails automatically.
 async fn unsubscribe_page(app: Data<App>, request: HttpRequest) -> HttpResponse {
-    let heading = Box::pin(unsubscribe_heading(&app, &request)).await.unwrap_or_default();
-    localized_page(&request, |texts| format!("{heading}{}", button(texts.unsubscribe_prompt)))
+    let page = Box::pin(verified_unsubscribe_page(&app, &request)).await.unwrap_or_default();
+    page.respond(&request, |texts| prompt(texts.unsubscribe_about, texts.unsubscribe_prompt))
 }
 
 /// The link has only the hash of its address, so an address that the visitor no longer has is left out.
-async fn unsubscribe_heading(app: &App, request: &HttpRequest) -> Option<String> {
+async fn verified_unsubscribe_page(app: &App, request: &HttpRequest) -> Option<LinkPage> {
     let query = Query::<LinkQuery>::from_query(request.query_string()).ok()?;
     let hash = u128::from_str_radix(query.address.as_deref()?, 16).ok()?;
     let view = signed_session(app, request, compose::unsubscription(hash), query.secret()?).await?;
     let is_signed = |to: &String| identifier_hash(view.site, IdentifierKind::Email, to) == Some(hash);
-    link_heading(app, view.site, address_of(&view).map(|to| to.to_string()).filter(is_signed).as_deref())
+    let to = address_of(&view).map(|to| to.to_string()).filter(is_signed);
+    Some(LinkPage::of(app, &view, to).await)
 }
 
-async fn confirm_heading(app: &App, request: &HttpRequest) -> Option<String> {
+async fn verified_confirm_page(app: &App, request: &HttpRequest) -> Option<LinkPage> {
     let query = Query::<ConfirmQuery>::from_query(request.query_string()).ok()?.into_inner();
     let until = query.until.map(|day| day.parse::<u16>()).transpose().ok()?;
     if until.is_some_and(|until| epoch_day(now_ms()) > until) {
@@ -348,7 +326,7 @@ async fn confirm_heading(app: &App, request: &HttpRequest) -> Option<String> {
     let to = address(&query.address)?.to_string();
     let proof = LinkQuery { key: query.key, address: None }.secret()?;
     let view = signed_session(app, request, compose::confirmation(&to, until), proof).await?;
-    link_heading(app, view.site, Some(&to))
+    Some(LinkPage::of(app, &view, Some(to)).await)
 }
 
 /// The link's session, if its key has signed `text`. Before version 7 there is none, because the check would release
@@ -363,17 +341,10 @@ async fn signed_session(app: &App, request: &HttpRequest, text: String, proof: S
     read_session(app, session).await.ok()
 }
 
-/// Names the site and the address above the button of a valid link.
-fn link_heading(app: &App, site: SiteId, to: Option<&str>) -> Option<String> {
-    let (name, rules) = site_email_settings(app, site).ok()?;
-    let sender = compose::sender_name(&name, &rules.sender);
-    Some(format!("<h1>{}</h1>\n{}", escape(&sender), to.map(paragraph).unwrap_or_default()))
-}
-
 /// `GET /v1/confirm/{session}`: a page with a button. As with unsubscribing, a GET must change nothing.
 async fn confirm_page(app: Data<App>, request: HttpRequest) -> HttpResponse {
-    let heading = Box::pin(confirm_heading(&app, &request)).await.unwrap_or_default();
-    localized_page(&request, |texts| format!("{heading}{}", button(texts.confirm)))
+    let page = Box::pin(verified_confirm_page(&app, &request)).await.unwrap_or_default();
+    page.respond(&request, |texts| prompt(texts.confirm_about, texts.confirm))
 }
 
 /// The query of the link with which a recipient confirms an address.
@@ -392,10 +363,10 @@ async fn confirmed(
     path: Path<String>,
     query: Query<ConfirmQuery>,
 ) -> Result<HttpResponse, Problem> {
-    result_page(&request, confirm(&app, &path, query.into_inner()).await, |texts| paragraph(texts.confirmed))
+    result_page(&request, Box::pin(confirm(&app, &path, query.into_inner())).await, |texts| paragraph(texts.confirmed))
 }
 
-async fn confirm(app: &App, path: &str, query: ConfirmQuery) -> Result<(), Problem> {
+async fn confirm(app: &App, path: &str, query: ConfirmQuery) -> Result<LinkPage, Problem> {
     let session: SessionId = path.parse().map_err(|_| invalid_link())?;
     let ConfirmQuery { key, address: to, until } = query;
     let until = until.map(|day| day.parse::<u16>()).transpose().map_err(|_| invalid_link())?;
@@ -413,7 +384,7 @@ async fn confirm(app: &App, path: &str, query: ConfirmQuery) -> Result<(), Probl
         return Err(invalid_link());
     }
     let site = Some(view.site);
-    let act = Act::Attribute { whose: Whose::Visitor, name: "email".into(), value: Some(to) };
+    let act = Act::Attribute { whose: Whose::Visitor, name: "email".into(), value: Some(to.clone()) };
     let (device, from) = (CONFIRM_DEVICE.into(), Party::System);
     let set_email = Command::Act { session, site, from, device, n: 0, cid: key.into(), act };
     // The first command checks the link. Before version 7, repeating it releases the waiting email.
@@ -425,7 +396,7 @@ async fn confirm(app: &App, path: &str, query: ConfirmQuery) -> Result<(), Probl
             Err(_) => return Err(invalid_link()),
         }
     }
-    Ok(())
+    Ok(LinkPage::of(app, &view, Some(to)).await.with_chat_link(app, &view).await)
 }
 
 /// `POST /v1/unsubscribe/{session}`: stops missed replies and confirmation requests to the link's address, or with the
@@ -449,7 +420,11 @@ async fn unsubscribed(
             escape(texts.undo)
         ),
     };
-    result_page(&request, Box::pin(set_subscription(&app, &path, &query, !is_undo)).await, content)
+    let outcome = match Box::pin(set_subscription(&app, &path, &query, !is_undo)).await {
+        Ok(()) => Ok(Box::pin(verified_unsubscribe_page(&app, &request)).await.unwrap_or_default()),
+        Err(problem) => Err(problem),
+    };
+    result_page(&request, outcome, content)
 }
 
 async fn set_subscription(app: &App, path: &str, query: &LinkQuery, is_unsubscribed: bool) -> Result<(), Problem> {
@@ -478,10 +453,6 @@ async fn set_subscription(app: &App, path: &str, query: &LinkQuery, is_unsubscri
     call_session(app, session, ShardCall::Propose(Command::Outbox { session, site, change })).await.map(drop)
 }
 
-fn paragraph(text: &str) -> String {
-    format!("<p>{}</p>\n", escape(text))
-}
-
 fn invalid_link() -> Problem {
     Problem::not_found("this link is invalid or has expired")
 }
@@ -489,15 +460,15 @@ fn invalid_link() -> Problem {
 /// The response to a link's button. If the link is invalid, a browser gets a page, and a program gets the problem.
 fn result_page(
     request: &HttpRequest,
-    outcome: Result<(), Problem>,
+    outcome: Result<LinkPage, Problem>,
     content: impl Fn(&Texts) -> String,
 ) -> Result<HttpResponse, Problem> {
     let accepted = request.headers().get(header::ACCEPT).and_then(|value| value.to_str().ok());
     let is_browser = accepted.is_some_and(|types| types.starts_with("text/html"));
     match outcome {
-        Ok(()) => Ok(localized_page(request, content)),
+        Ok(page) => Ok(page.respond(request, content)),
         Err(problem) if is_browser && problem.status == StatusCode::NOT_FOUND.as_u16() => {
-            let mut page = localized_page(request, |texts| paragraph(texts.invalid_link));
+            let mut page = LinkPage::default().respond(request, |texts| paragraph(texts.invalid_link));
             *page.status_mut() = StatusCode::NOT_FOUND;
             Ok(page)
         }

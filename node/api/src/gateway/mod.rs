@@ -11,6 +11,7 @@ pub(crate) mod visitors;
 pub(crate) mod emails;
 mod experiments;
 mod help_center;
+mod link_page;
 mod pages;
 pub mod pictures;
 mod public_questions;

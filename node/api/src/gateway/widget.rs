@@ -116,10 +116,11 @@ async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetV
     // The list of allowed pages stays secret: a page only learns from response headers whether it is allowed.
     appearance.origins.clear();
     let open = closed_until_ms.is_none();
-    // An agent who has just disconnected is listed as online, even if they were away, but gets no new conversations.
+    // An agent who has just disconnected is listed as online, even if they were busy, but gets no new conversations.
     let online_seats = || seats.iter().filter(|seat| seat.reachable && matches!(seat.state, State::Online));
     let available_seats = || online_seats().filter(|seat| open && seat.rules.capacity > 0);
     let staffed: BTreeSet<TeamId> = available_seats().flat_map(|seat| seat.rules.teams.iter().copied()).collect();
+    // A page can name its team, so the widget needs the names even if it offers no choice.
     let teams = teams.iter().filter(|team| offered.is_empty() || offered.contains(&team.team));
     let teams: Vec<WidgetTeam> = teams
         .map(|team| WidgetTeam {

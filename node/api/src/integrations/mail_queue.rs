@@ -70,9 +70,9 @@ pub struct QueuedEmail {
     pub state: &'static str,
     /// The time of the next attempt, in milliseconds since 1970. For a `dead` email, the time it will be deleted.
     pub due_ms: u64,
-    /// The number of failed attempts.
+    /// The number of failed attempts. For a waiting `reply`, it restarts when its shard gets a new leader.
     pub tries: u32,
-    /// The reason the last attempt failed.
+    /// The reason the last attempt failed, or why none is made now.
     pub why: String,
 }
 

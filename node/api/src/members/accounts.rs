@@ -4,6 +4,7 @@
 
 use super::agents::{AgentView, CreatedAgent};
 use super::change_notice::ChangeNotice;
+use super::handover::hand_over_snoozed;
 use super::password_links;
 use super::people::{AgentPath, higher_role_error};
 use crate::sign_in::{Denied, admit_after_password_change, admit_with_password, check_passwords_allowed};
@@ -118,7 +119,8 @@ pub fn of_site(app: &App, caller: &Caller, path: &AgentPath) -> Result<AgentId, 
     if role > caller.role() { Err(higher_role_error()) } else { Ok(agent) }
 }
 
-/// Changes an account, and returns once this node has applied the change.
+/// Changes an account, and returns once this node has applied the change. If the agent can no longer have
+/// conversations, a teammate gets their snoozed ones.
 /// # Errors
 /// The caller does not have, or has lost, permission for this change.
 pub async fn change(app: &App, agent: AgentId, by: ChangedBy, change: AccountChange) -> Result<(), Problem> {
@@ -143,6 +145,10 @@ pub async fn change(app: &App, agent: AgentId, by: ChangedBy, change: AccountCha
     let before = read_meta(app, access)?;
     propose(app, MetaCommand::ChangeAccount { agent, by, change }).await?;
     changes::record(&before, &read_meta(app, access)?);
+    // The change must not depend on other shards. `leftovers` tries again.
+    if may_lose_ownership && let Err(problem) = Box::pin(hand_over_snoozed(app, agent, by)).await {
+        tracing::warn!(%agent, reason = problem.detail, "failed to hand over an agent's snoozed conversations");
+    }
     Ok(())
 }
 
@@ -331,7 +337,7 @@ async fn end_logins(app: Data<App>, caller: ReqData<Caller>, path: Path<AgentPat
 #[serde(deny_unknown_fields)]
 pub struct SuspendBody {
     /// Set to true to suspend the agent. They are signed out everywhere and cannot sign in, and their open
-    /// conversations return to the queue.
+    /// conversations return to the queue. A teammate gets their snoozed ones.
     pub suspended: bool,
 }
 

@@ -3,6 +3,7 @@
 pub(crate) mod accounts;
 pub mod agents;
 pub(crate) mod change_notice;
+mod handover;
 pub mod leftovers;
 pub mod notices;
 pub(crate) mod password_links;

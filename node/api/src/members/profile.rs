@@ -12,6 +12,7 @@ use node_services::app::App;
 use node_services::appearance::widget_view::ProfileView;
 use node_services::attachments::{Sender, portrait, read_picture};
 use node_services::auth::access::{Access, Caller, Scope, Who};
+use node_services::http::changes;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_sockets::calls::meta::{catch_up, propose, read_meta};
@@ -21,6 +22,7 @@ use proto::log::command::{AgentRole, Command, MetaCommand, SiteChange, Target};
 use proto::model::resources::ItemKind;
 use proto::peer::{ShardCall, ShardReply};
 use serde::Deserialize;
+use serde_json::json;
 use sha2::{Digest, Sha256};
 use utoipa::ToSchema;
 
@@ -103,6 +105,8 @@ fn profile_view(app: &App, agent: AgentId) -> Answer<ProfileView> {
 }
 
 async fn rename(app: &App, site: SiteId, agent: AgentId, body: ProfileBody) -> Answer<ProfileView> {
+    let before = read_meta(app, |state| json!({ "name": state.display_name(agent) }))?;
+    changes::record(&before, &json!({ "name": body.name }));
     let change = SiteChange::AgentName { agent, name: body.name };
     propose(app, MetaCommand::ConfigureSite { site, change }).await?;
     profile_view(app, agent)

@@ -18,6 +18,7 @@ use crate::backup::{BackupError, BackupLocation};
 use actix_web::web::Bytes;
 use chat::Archived;
 use cluster::shard::ObjectEvents;
+use node_base::telemetry::warnings::{self, Warning};
 use node_base::util::byte_cache::Cache;
 use node_base::util::circuit_breaker::{Breaker, State};
 use parking_lot::Mutex;
@@ -58,7 +59,7 @@ pub struct Archive {
     /// Keyed by object name and part number.
     files: Mutex<Cache<(String, usize), Bytes>>,
     breaker: Mutex<Breaker>,
-    /// Objects that were already reported as lost.
+    /// Objects that were reported as lost, and have been neither read nor deleted since.
     lost: Mutex<BTreeSet<String>>,
     fetches: Semaphore,
     keys: encrypted::Keys,
@@ -177,7 +178,10 @@ impl Archive {
         let result = if fetched.is_ok() { "ok" } else { "failed" };
         metrics::counter!("chat_archive_fetched_total", "result" => result).increment(1);
         match &fetched {
-            Ok(_) => metrics::histogram!("chat_archive_fetch_seconds").record(started.elapsed().as_secs_f64()),
+            Ok(_) => {
+                metrics::histogram!("chat_archive_fetch_seconds").record(started.elapsed().as_secs_f64());
+                self.forget_lost(name);
+            }
             // The object may just have been erased, so the caller checks the shard again.
             Err(ArchiveError::CircuitOpen | ArchiveError::Missing) => {}
             Err(error) => tracing::warn!(object = name, %error, "failed to read an archive object"),
@@ -191,6 +195,15 @@ impl Archive {
         if lost.len() < LOST_MAX && lost.insert(name.to_owned()) {
             metrics::counter!("chat_archive_lost_total").increment(1);
             tracing::error!(object = name, "an object is missing from the archive");
+            warn_of_lost(lost.len());
+        }
+    }
+
+    /// Call this when an object is back, or no longer needed.
+    fn forget_lost(&self, name: &str) {
+        let mut lost = self.lost.lock();
+        if lost.remove(name) {
+            warn_of_lost(lost.len());
         }
     }
 
@@ -230,6 +243,7 @@ impl Archive {
     async fn delete(&self, name: &str) -> Result<(), ArchiveError> {
         let place = self.place()?;
         self.events.lock().remove(&name.to_owned());
+        self.forget_lost(name);
         // File parts may stay in the cache. They are never read, because the log no longer refers to the object.
         let delete = async {
             // A missing object counts as deleted only if the location really is the archive.
@@ -267,4 +281,9 @@ impl Archive {
 /// Time limit for writing an object and reading it back.
 fn store_timeout(bytes: u64) -> Duration {
     WRITE_TIMEOUT + Duration::from_secs(2 * bytes / BYTES_PER_S_MIN)
+}
+
+fn warn_of_lost(count: usize) {
+    let warning = (count > 0).then_some(Warning::ArchiveLost { count });
+    warnings::update(warning, |known| matches!(known, Warning::ArchiveLost { .. }), "no archive object is missing now");
 }

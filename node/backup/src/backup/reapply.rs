@@ -52,6 +52,7 @@ impl Revocations {
         }
         for site in &found.erased_sites {
             remove_accounts(state, *site, fresh.at_ms);
+            state.erase_queued_audit_values(*site);
             found.lines.extend(state.sites.get(site).map(|row| format!("Reapplied (site erased): {}", row.name)));
         }
         let later: Vec<&Grants> = since.snapshots.iter().map(|snapshot| &snapshot.access.grants).collect();
@@ -123,6 +124,7 @@ impl Revocations {
         for site in &self.erased_sites {
             builder.erase_sessions_of(*site, now_ms)?;
             if is_local(Target::Desk(*site)) {
+                builder.erase_audit_values(*site, now_ms)?;
                 builder.clear_desk(*site, now_ms)?;
             }
         }

@@ -3,9 +3,11 @@
 
 pub mod level;
 pub mod message_size;
+mod reads;
 pub mod settings;
 pub mod worker_wait;
 
+pub use reads::admit_read;
 pub use settings::{MODES, SETTINGS};
 
 use crate::http::problem::Problem;
@@ -26,6 +28,8 @@ static LEVEL: AtomicU8 = AtomicU8::new(0);
 pub enum Work {
     /// Typing indicators, queue positions, counts and live lists at their full rate, and streamed bot answers.
     LiveUpdates,
+    /// Any number of reads of lists and conversations at once. See [`admit_read`].
+    UnlimitedReads,
     Llm,
     Triggers,
     Indexing,
@@ -39,7 +43,16 @@ pub enum Work {
 
 /// A request that was refused because its work is shed.
 #[derive(Debug)]
-pub struct ShedError;
+pub struct ShedError {
+    retry_after: Duration,
+}
+
+impl ShedError {
+    fn counted(retry_after: Duration) -> ShedError {
+        metrics::counter!("chat_load_shedding_refused_total").increment(1);
+        ShedError { retry_after }
+    }
+}
 
 /// This node's level, from 0 to 3.
 pub fn level() -> u8 {
@@ -48,7 +61,7 @@ pub fn level() -> u8 {
 
 pub fn is_shed(work: Work) -> bool {
     let from_level = match work {
-        Work::LiveUpdates => 1,
+        Work::LiveUpdates | Work::UnlimitedReads => 1,
         Work::Llm | Work::Triggers | Work::Indexing | Work::Reports | Work::Thumbnails => 2,
         Work::UnchallengedVisitors => 2,
         Work::NewVisitors | Work::Uploads => 3,
@@ -61,22 +74,21 @@ pub fn is_shed(work: Work) -> bool {
 /// The node is currently shedding this work.
 pub fn admit(work: Work) -> Result<(), ShedError> {
     if is_shed(work) {
-        metrics::counter!("chat_load_shedding_refused_total").increment(1);
-        return Err(ShedError);
+        return Err(ShedError::counted(RETRY_AFTER));
     }
     Ok(())
 }
 
 impl From<ShedError> for Problem {
-    fn from(_: ShedError) -> Problem {
-        let retry_after_ms = Some(RETRY_AFTER.as_millis() as u64);
+    fn from(shed: ShedError) -> Problem {
+        let retry_after_ms = Some(shed.retry_after.as_millis() as u64);
         Problem { retry_after_ms, ..Problem::unavailable(OVERLOADED).of_kind("overloaded") }
     }
 }
 
 impl From<ShedError> for ErrorInfo<'static> {
-    fn from(_: ShedError) -> Self {
-        ErrorInfo::retry(ErrorCode::Overloaded, OVERLOADED, RETRY_AFTER)
+    fn from(shed: ShedError) -> Self {
+        ErrorInfo::retry(ErrorCode::Overloaded, OVERLOADED, shed.retry_after)
     }
 }
 

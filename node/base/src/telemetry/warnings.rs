@@ -162,6 +162,11 @@ pub enum Warning {
     },
     /// The node cannot use the archive.
     ArchiveUnavailable { why: String },
+    /// The node has found objects missing from the archive.
+    ArchiveLost {
+        /// At most 1,000.
+        count: usize,
+    },
 }
 
 impl fmt::Display for Warning {
@@ -222,6 +227,7 @@ impl fmt::Display for Warning {
             Warning::EncryptionStalled { why } => write!(out, "{ENCRYPTION_STALLED}: {why}"),
             Warning::ArchiveKeyMissing { nodes } => write!(out, "{ARCHIVE_KEY_MISSING}: {}", names(nodes)),
             Warning::ArchiveUnavailable { why } => write!(out, "{ARCHIVE_UNAVAILABLE}: {why}"),
+            Warning::ArchiveLost { count } => write!(out, "{ARCHIVE_LOST} ({count}): {ARCHIVE_LOST_ADVICE}"),
             Warning::AlertTargets { names } => write!(
                 out,
                 "no alerts are sent to {}, because backups contain no URLs: run `everdesk admin alerts set` for each, or remove them",
@@ -249,6 +255,9 @@ impl fmt::Display for Warning {
 
 const ENCRYPTION_STALLED: &str = "encryption at rest cannot finish its work and will try again";
 const ARCHIVE_UNAVAILABLE: &str = "the archive is unavailable, so its conversations and files cannot be read";
+const ARCHIVE_LOST: &str = "objects are missing from the archive";
+const ARCHIVE_LOST_ADVICE: &str =
+    "their conversations and files cannot be read, so restore the objects that the node's log names";
 const ARCHIVE_KEY_MISSING: &str =
     "archiving is paused until these nodes run with this node's master key, which they need to read encrypted objects";
 const HTTPS_MISSING: &str =

@@ -1,5 +1,6 @@
 //! Reads what the sender of an email must know about its chat, on the leader of the chat's shard.
 
+use super::chat_page::ChatPage;
 use super::compose::{EmailContext, MESSAGES_MAX};
 use super::presence;
 use actix_web::web::Data;
@@ -17,6 +18,8 @@ use std::time::Duration;
 
 /// Events that are read at a time.
 const SCAN_MAX: usize = 1_000;
+/// How many events before the missed replies are searched for the question that they answer.
+const QUESTION_SCAN_MAX: u64 = 50;
 /// The maximum wait for a reply from a site's desk.
 const DESK_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -73,6 +76,13 @@ impl ChatReader<'_> {
         let upto = if email.kind == EmailKind::Transcript { email.upto } else { view.head };
         let first = email.first.max(upto.saturating_sub(MESSAGES_MAX as u64) + 1);
         let mut events = Vec::new();
+        if email.kind == EmailKind::Missed && first > 1 {
+            let range = (first.saturating_sub(QUESTION_SCAN_MAX).max(1), first - 1);
+            let limit = QUESTION_SCAN_MAX as usize;
+            let page = self.shard.peek_blocking(|state, rows| state.events_between(rows, email.session, range, limit));
+            // The replies are sent even if the question cannot be read.
+            events = page.ok().flatten().map(|(_, earlier)| earlier).unwrap_or_default();
+        }
         let mut next = first;
         while next <= upto {
             let page = self
@@ -102,7 +112,7 @@ impl ChatReader<'_> {
             key,
             ids,
             now_ms: now_ms(),
-            encrypted: None,
+            chat: ChatPage::default(),
             sealed: None,
         })
     }

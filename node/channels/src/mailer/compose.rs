@@ -2,13 +2,13 @@
 //! Invariant: user content adds no markup beyond the Markdown subset. No name can add a header, and composing the same
 //! email again gives the same result.
 
-use super::encrypted::EncryptedChat;
+use super::chat_page::ChatPage;
 pub use crate::site::Site;
 use crate::site::file_label;
 pub use crate::site::sender_name;
 use channels::email::reply_address::{self, epoch_day};
 use channels::email::{address, one_line};
-use chat::{EmailKey, identifier_hash};
+use chat::{EmailKey, identifier_hash, is_from_api_key};
 use cluster::meta::OutgoingIds;
 use knowledge::html::escape;
 use lettre::message::header::{HeaderName, HeaderValue};
@@ -18,7 +18,7 @@ use node_services::transcript::texts;
 use node_services::transcript::{Line, Reader, Transcript, document};
 use node_sockets::attachment_urls::{for_email, preview_for_email};
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::{Event, Party};
+use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::Whose;
 use proto::model::directory::IdentifierKind;
 use proto::model::email::{Email, EmailKind, EmailRules};
@@ -44,8 +44,7 @@ pub struct EmailContext {
     pub ids: OutgoingIds,
     /// The time from which the expiry of the links and the reply address is counted, in milliseconds since 1970.
     pub now_ms: u64,
-    /// Set if the visitor cannot reply by email because of end-to-end encryption.
-    pub encrypted: Option<EncryptedChat>,
+    pub chat: ChatPage,
     /// `None` before version 7.
     pub sealed: Option<Sealed>,
 }
@@ -117,7 +116,7 @@ impl EmailContext {
     fn reply_to(&self, site: &Site<'_>, session: SessionId, visitor: &Address) -> Option<Address> {
         let signed = || reply_address::signed(site.replies_to?, session, self.key.as_ref()?, visitor, self.now_ms);
         let mailbox = self.sealed.as_ref().and_then(|sealed| sealed.mailbox.clone());
-        mailbox.or_else(signed).filter(|_| self.encrypted.is_none())
+        mailbox.or_else(signed).filter(|_| !self.chat.is_encrypted)
     }
 
     fn name(&self) -> Option<&str> {
@@ -218,14 +217,14 @@ pub(super) fn paragraph(text: &str) -> String {
     format!("<p dir=\"auto\" style=\"white-space:pre-wrap\">{}</p>\n", escape(text))
 }
 
-pub(super) fn link(about: &str, url: &str) -> String {
-    let url = escape(url);
-    format!("<p>{} <a href=\"{url}\">{url}</a></p>\n", escape(about))
+/// A link whose text is the label that precedes the URL in plain text.
+pub fn link(label: &str, url: &str) -> String {
+    format!("<p><a href=\"{}\">{}</a></p>\n", escape(url), escape(label.trim_end_matches([':', '：']).trim_end()))
 }
 
-/// A whole HTML page. `body` must be escaped already.
-pub fn page(lang: &str, body: &str) -> String {
-    document(lang, "", body)
+/// An email's HTML, in which long words wrap. `body` must be escaped already.
+pub(super) fn page(lang: &str, body: &str) -> String {
+    document(lang, "", &format!("<div style=\"overflow-wrap:anywhere\">\n{body}</div>\n"))
 }
 
 /// A message's files as plain text and as HTML. They have links and previews if the site has a public URL.
@@ -289,14 +288,26 @@ fn render_messages(
 
 /// The messages of one side among the events of an email, without recalled ones.
 fn messages(site: &Site<'_>, email: &Email, facts: &EmailContext, reader: &Reader, from_agents: bool) -> Vec<Line> {
+    let is_by_key = |seq: u64| facts.events.iter().any(|event| event.seq == seq && is_from_api_key(&event.body));
     let is_theirs = |line: &Line| match line.party {
         Party::Agent(_) | Party::Bot(_) => from_agents,
         Party::Visitor => !from_agents,
-        Party::System => false,
+        Party::System => from_agents && is_by_key(line.seq),
     };
     let mut lines = site.lines(&facts.events, reader, facts.name());
     lines.retain(|line| (email.first..=email.upto).contains(&line.seq) && is_theirs(line) && line.text.is_some());
     lines
+}
+
+/// The visitor's last message before the reply at `seq`, in the same conversation.
+fn question(site: &Site<'_>, facts: &EmailContext, reader: &Reader, seq: u64) -> Option<Line> {
+    if facts.chat.is_encrypted {
+        return None;
+    }
+    let closed = facts.events.iter().rfind(|event| event.seq < seq && matches!(event.body, EventBody::Closed { .. }));
+    let seqs = closed.map_or(0, |event| event.seq)..seq;
+    let lines = site.lines(&facts.events, reader, facts.name());
+    lines.into_iter().rfind(|line| line.party == Party::Visitor && seqs.contains(&line.seq) && line.text.is_some())
 }
 
 /// Composes the confirmation request of format 6. Returns `None` if the address is already verified or there is nothing
@@ -332,26 +343,33 @@ fn missed(site: &Site<'_>, email: &Email, facts: &EmailContext) -> Option<EmailP
     let texts = reader.texts;
     let mut messages = messages(site, email, facts, &reader, true);
     messages.retain(|line| line.seq > facts.read);
-    if messages.is_empty() {
-        return None;
-    }
+    let first = messages.first()?.seq;
     let key = facts.key.as_ref()?;
     let base = site.rules.base_url.trim_end_matches('/');
     let hash = facts.sealed.as_ref().and_then(|_| identifier_hash(site.id, IdentifierKind::Email, to.email.as_ref()));
     let unsubscribe = format!("{base}{}", unsubscribe_path(key, email.session, hash));
     let reply_to = facts.reply_to(site, email.session, &to.email);
-    let (answer_text, answer_html) = match &facts.encrypted {
-        Some(EncryptedChat { url: Some(url) }) => {
-            (format!("{} {url}\n\n", texts.open_chat), link(texts.open_chat, url))
-        }
-        Some(EncryptedChat { url: None }) => (format!("{}\n\n", texts.open_chat), paragraph(texts.open_chat)),
-        None if reply_to.is_some() => (format!("{}\n\n", texts.answer), paragraph(texts.answer)),
-        None => (String::new(), String::new()),
-    };
     let (messages_text, messages_html) = render_messages(&messages, &reader, site, email, facts);
-    let text = format!("{}\n\n{messages_text}{answer_text}{} {unsubscribe}\n", texts.missed_intro, texts.unsubscribe);
-    let unsubscribe_html = link(texts.unsubscribe, &unsubscribe);
-    let body = format!("{}{messages_html}{answer_html}{unsubscribe_html}", paragraph(texts.missed_intro));
+    let mut text = format!("{}\n\n{messages_text}", texts.missed_intro);
+    let mut body = format!("{}{messages_html}", paragraph(texts.missed_intro));
+    // A linked address may be someone else's, so it learns neither what the visitor wrote nor where.
+    let is_own = facts.attribute("email").is_some_and(|own| own.eq_ignore_ascii_case(to.email.as_ref()));
+    if is_own && let Some(question) = question(site, facts, &reader, first) {
+        let (question_text, question_html) = render_messages(&[question], &reader, site, email, facts);
+        text.push_str(&format!("{}\n\n{question_text}", texts.question));
+        body.push_str(&format!("<div style=\"color:#555\">\n{}{question_html}</div>\n", paragraph(texts.question)));
+    }
+    let answer = if facts.chat.is_encrypted { Some(texts.open_chat) } else { reply_to.as_ref().map(|_| texts.answer) };
+    if let Some(answer) = answer {
+        text.push_str(&format!("{answer}\n\n"));
+        body.push_str(&paragraph(answer));
+    }
+    if is_own && let Some(url) = &facts.chat.url {
+        text.push_str(&format!("{} {url}\n\n", texts.view_chat));
+        body.push_str(&link(texts.view_chat, url));
+    }
+    text.push_str(&format!("{} {unsubscribe}\n", texts.unsubscribe));
+    body.push_str(&link(texts.unsubscribe, &unsubscribe));
     let subject = format!("{} {sender}", texts.missed);
     let html = page(texts.lang, &body);
     Some(EmailParts { to, reply_to, subject, text, html, unsubscribe: Some(unsubscribe) })
@@ -397,7 +415,8 @@ pub fn visitor_transcript(
     cut: bool,
     (reader, visitor): (&Reader, Option<&str>),
 ) -> Transcript {
-    let name = site.names.site.clone().unwrap_or_else(|| site.sender());
+    // The sender's name is better than the site's ID.
+    let name = site.names.site.clone().filter(|name| name.as_str() != site.name).unwrap_or_else(|| site.sender());
     Transcript { site: site.sender(), name, session, cut, lines: site.lines(events, reader, visitor) }
 }
 

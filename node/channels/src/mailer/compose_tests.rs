@@ -6,7 +6,7 @@ use mail_parser::MessageParser;
 use node_services::transcript::DisplayNames;
 use node_sockets::site::site_clock::SiteClock;
 use proto::ids::AgentId;
-use proto::log::command::{EventBody, SecretBytes};
+use proto::log::command::SecretBytes;
 use proto::model::email::{EmailLanguage, EmailStage};
 
 const SESSION: SessionId = SessionId(0xabc);
@@ -79,7 +79,7 @@ fn facts(events: Vec<Event>) -> EmailContext {
         key: Some(EmailKey::Legacy(SecretBytes(vec![7; 16]))),
         ids: OutgoingIds::default(),
         now_ms: 1_795_420_800_000,
-        encrypted: None,
+        chat: ChatPage::default(),
         sealed: None,
     }
 }
@@ -168,7 +168,7 @@ fn missed_email_has_unread_messages_and_an_unsubscribe_link() {
     let parsed = MessageParser::default().parse(&bytes).unwrap();
     let (text, html) = (parsed.body_text(0).unwrap(), parsed.body_html(0).unwrap());
     assert!(text.contains("a < b\r\n你好") || text.contains("a < b\n你好"), "{text}");
-    assert!(!text.contains("read already") && !text.contains("my own"), "{text}");
+    assert!(!text.contains("read already"), "{text}");
     assert!(html.contains("a &lt; b") && html.contains("lang=\"zh\""), "{html}");
     assert_eq!(parsed.subject(), Some("您有新消息： shop"));
     let url = format!("https://chat.shop.example/v1/unsubscribe/{SESSION}?key={}", "07".repeat(16));
@@ -194,6 +194,64 @@ fn missed_email_has_unread_messages_and_an_unsubscribe_link() {
     let site =
         Site { id: SiteId(7), name, rules: &rules, clock: &clock, names: &DisplayNames::default(), replies_to: None };
     assert!(write(&from(), &site, &email(EmailKind::Missed), &context).is_none());
+}
+
+/// The plain text and the HTML of an email about missed replies.
+fn missed_bodies(context: &EmailContext) -> (String, String) {
+    let bytes = composed(EmailKind::Missed, "shop", &rules(), context);
+    let parsed = MessageParser::default().parse(&bytes).unwrap();
+    (parsed.body_text(0).unwrap().replace('\r', ""), parsed.body_html(0).unwrap().into_owned())
+}
+
+#[test]
+fn missed_email_has_an_api_keys_reply_but_no_rules_text() {
+    let by_system = |seq: u64, name: &str, text: &str| {
+        let mut event = message_event(seq, Party::System, text);
+        if let EventBody::Message { device, .. } = &mut event.body {
+            *device = name.into();
+        }
+        event
+    };
+    let (text, _) = missed_bodies(&facts(vec![by_system(1, "rule:1", "Thanks"), by_system(2, "rest:0a", "Shipped")]));
+    assert!(text.contains("Shipped") && !text.contains("Thanks"), "{text}");
+}
+
+#[test]
+fn missed_email_quotes_the_question_only_to_the_chats_own_address() {
+    let mut context = facts(vec![message_event(1, Party::Visitor, "Any tents?"), message_event(3, AGENT, "Yes")]);
+    let (text, html) = missed_bodies(&context);
+    assert!(text.contains("Your last message:") && text.contains("Any tents?") && html.contains("Any tents?"));
+    let request = write_confirmation(&context);
+    assert!(!request.contains("tents"), "{request}");
+
+    context.sealed = Some(Sealed { visitor: address("linked@example.com"), at_ms: 0, mailbox: None });
+    assert!(!missed_bodies(&context).0.contains("Any tents?"));
+
+    context.sealed = None;
+    let closed = EventBody::Closed { by: AGENT, conversation: 1, reason: "".into() };
+    context.events.insert(1, Event { seq: 2, ts_ms: 5, body: closed });
+    assert!(!missed_bodies(&context).0.contains("Any tents?"), "it belongs to an earlier conversation");
+}
+
+fn write_confirmation(context: &EmailContext) -> String {
+    let bytes = composed(EmailKind::Confirmation, "shop", &rules(), context);
+    let parsed = MessageParser::default().parse(&bytes).unwrap();
+    format!("{}{}", parsed.body_text(0).unwrap(), parsed.body_html(0).unwrap())
+}
+
+#[test]
+fn missed_email_links_to_the_chat_and_its_html_shows_no_url() {
+    let url = "https://shop.example/cart";
+    let chat = ChatPage { url: Some(url.to_owned()), is_encrypted: false };
+    let context = EmailContext { chat, ..facts(vec![message_event(1, AGENT, "Yes")]) };
+    let (text, html) = missed_bodies(&context);
+    assert!(text.contains(&format!("View conversation: {url}\n")), "{text}");
+    assert!(html.contains(">View conversation</a>") && !html.contains(">http"), "{html}");
+    assert!(!write_confirmation(&context).contains(url));
+
+    let sealed = Some(Sealed { visitor: address("linked@example.com"), at_ms: 0, mailbox: None });
+    let (text, html) = missed_bodies(&EmailContext { sealed, ..context });
+    assert!(!text.contains(url) && !html.contains(url), "{text}");
 }
 
 #[test]

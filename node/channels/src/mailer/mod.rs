@@ -14,8 +14,8 @@ mod transport;
 
 // The contents of emails.
 mod change_email;
+pub mod chat_page;
 pub mod compose;
-pub mod encrypted;
 mod link_email;
 
 // Whether a visitor has a page open.
@@ -32,6 +32,7 @@ pub use presence::on_this_node;
 pub use transport::{ReplyRoute, Transport, set_site_mailbox, site_mailbox};
 
 use crate::proposals::propose;
+use crate::retries;
 use actix_web::web::Data;
 use cluster::shard::Shard;
 use earlier::InFlight;
@@ -41,7 +42,7 @@ use node_services::app::App;
 use parking_lot::Mutex;
 use proto::ids::{ShardId, SiteId};
 use proto::log::command::{Command, Target};
-use proto::model::email::EmailChange;
+use proto::model::email::{Email, EmailChange};
 use proto::peer::ShardReply;
 use proto::version::Feature;
 use std::collections::BTreeMap;
@@ -99,6 +100,9 @@ async fn requeue(app: &App) {
 /// Lists a site's waiting emails in the shard. The result reflects every change that was acknowledged before the call.
 pub async fn waiting(shard: &Arc<Shard>, site: SiteId, limit: u32) -> ShardReply {
     let limit = (limit as usize).min(LIST_MAX);
-    let reply = |(emails, total)| ShardReply::Emails { emails, total };
+    let reply = |(emails, total): (Vec<Email>, u64)| ShardReply::Emails {
+        emails: emails.into_iter().map(retries::describe).collect(),
+        total,
+    };
     shard.read_or_halt(|state, rows| state.emails(rows, site, limit), reply).await
 }

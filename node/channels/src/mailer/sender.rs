@@ -5,8 +5,9 @@
 use super::chat_reader::ChatReader;
 use super::compose::{self, Sealed, Site};
 use super::transport::{ReplyRoute, Transport};
-use super::{encrypted, peers, settings};
+use super::{chat_page, peers, settings};
 use crate::proposals::{propose, propose_until_answered};
+use crate::retries;
 use actix_web::web::Data;
 use channels::email::address;
 use channels::gate::{self, Recipient};
@@ -51,6 +52,9 @@ const POSTPONE_MS: u64 = 3_600_000;
 const META_TIMEOUT: Duration = Duration::from_secs(3);
 const NO_SERVER_TEXT: &str =
     "the site cannot send email: it needs base_url, and a mailbox that is on or --smtp-url on every node";
+const SERVER_FAILS_TEXT: &str = "the cluster's SMTP server is failing: sending is paused";
+const SITE_REFUSED_TEXT: &str = "the cluster's SMTP server keeps refusing this site's emails: sending is paused";
+const LIMIT_TEXT: &str = "the site has reached its hourly limit of emails";
 
 /// The emails that this node is sending. A lease can run out while their shard has no leader.
 static SENDING: Mutex<BTreeSet<(SessionId, u64)>> = Mutex::new(BTreeSet::new());
@@ -173,12 +177,14 @@ impl EmailSender<'_> {
         };
         let mailer = self.app.mailer.as_deref().filter(|_| matches!(transport, Transport::Cluster(_)));
         let is_trial = match mailer.map_or(Breaker::Closed, |mailer| mailer.state()) {
-            Breaker::Open(pause) => return self.hold(work, pause.clamp(RETRY_PAUSE, LIMIT_PAUSE)).await,
+            Breaker::Open(pause) => {
+                return self.hold_because(work, pause.clamp(RETRY_PAUSE, LIMIT_PAUSE), SERVER_FAILS_TEXT).await;
+            }
             Breaker::Trial => true,
             Breaker::Closed => false,
         };
         if let Some(pause) = mailer.and_then(|mailer| mailer.site_pause(origin)) {
-            return self.hold(work, pause).await;
+            return self.hold_because(work, pause, SITE_REFUSED_TEXT).await;
         }
         let message = match Box::pin(self.compose(due, &transport)).await {
             Ok(message) => message,
@@ -193,7 +199,7 @@ impl EmailSender<'_> {
         }
         // This follows the gate, so that refused confirmations do not use up the site's limit.
         if !transport.has_room(work.site) {
-            return self.hold(work, LIMIT_PAUSE).await;
+            return self.hold_because(work, LIMIT_PAUSE, LIMIT_TEXT).await;
         }
         let start = OutboxChange::Start { number: self.number, tries: work.email.tries, lease_ms: now_ms() + LEASE_MS };
         if !self.log(work.site, start).await {
@@ -205,7 +211,8 @@ impl EmailSender<'_> {
 
     /// Reads the directory's entry for the recipient of missed replies, and corrects the session's copy of it.
     async fn stored_unsubscription(&self, work: &OutgoingWork) -> Result<Option<bool>, host::Error> {
-        if !work.email.is_about_replies() {
+        // The session would take a corrected copy for an unsubscription after the visitor's email.
+        if !work.email.is_about_replies() || work.answers_email {
             return Ok(None);
         }
         let host = NodeHost(self.app.clone());
@@ -251,7 +258,7 @@ impl EmailSender<'_> {
             _ => (None, None),
         };
         facts.sealed = Some(Sealed { visitor: address(&email.to), at_ms: work.email.sealed_ms, mailbox });
-        facts.encrypted = encrypted::chat_of(node, view, &rules.base_url).await;
+        facts.chat = chat_page::of(node, view, &rules.base_url).await;
         let clock = SiteClock::of(node, work.site).await;
         let names = DisplayNames::read(node, work.site, DisplayNames::authors(&facts.events)).await;
         let site = Site { id: work.site, name, rules, clock: &clock, names: &names, replies_to: signed.as_ref() };
@@ -296,6 +303,12 @@ impl EmailSender<'_> {
         });
     }
 
+    /// Like [`Self::hold`], with a reason for the queue's list.
+    async fn hold_because(&self, work: &OutgoingWork, pause: Duration, reason: &str) -> Pause {
+        retries::record_pause(self.session, self.number, reason);
+        self.hold(work, pause).await
+    }
+
     /// Waits without a log entry, except for one an hour.
     async fn hold(&self, work: &OutgoingWork, pause: Duration) -> Pause {
         if work.email.due_ms.max(work.email.queued_ms) + POSTPONE_MS < now_ms() {
@@ -337,8 +350,7 @@ fn outcome_of(work: &OutgoingWork, sent: Result<(), SendError>) -> Outcome {
     let Err(SendError { reason: detail, fault }) = sent else { return Outcome::Sent };
     match fault {
         Fault::Email => Outcome::Failed { reason: FailureReason::Unreachable, detail },
-        // This does not count as a failure of the email.
-        Fault::Account => Outcome::Postponed { due_ms: now_ms() + LIMIT_PAUSE.as_millis() as u64 },
+        Fault::Account => Outcome::AccountRefused { detail, due_ms: now_ms() + LIMIT_PAUSE.as_millis() as u64 },
         Fault::Transient => work.retry(detail, now_ms()),
     }
 }

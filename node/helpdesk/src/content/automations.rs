@@ -13,7 +13,7 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
 use node_services::automation::preview::{PartialPreview, RulePreviewRequest};
-use node_services::automation::settings::{AutomationSettings, StoredAutomation};
+use node_services::automation::settings::{AutomationAction, AutomationSettings, StoredAutomation};
 use node_services::http::extractors::Answer;
 use node_services::http::patch::Patch;
 use node_services::http::route::Route;
@@ -21,6 +21,7 @@ use node_services::resources;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::AgentRole::Supervisor;
 use proto::model::resources::ItemKind;
+use proto::variables;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -99,10 +100,20 @@ async fn set(
     }
     let change = async |before: Option<StoredAutomation>| {
         let settings = patch.apply(before.as_ref().map(|rule| &rule.settings))?;
+        let stored_texts = before.as_ref().map(|rule| texts(&rule.settings)).unwrap_or_default();
+        variables::check(&texts(&settings), &stored_texts).map_err(Problem::refused)?;
         settings.validate().map(|()| StoredAutomation::replacing(before.as_ref(), settings, now_ms()))
     };
     let (name, rule) = resources::update(&app, site, ItemKind::Rule, &name, change).await?;
     Ok(Json(AutomationView { name, settings: rule.settings }))
+}
+
+fn texts(settings: &AutomationSettings) -> Vec<&str> {
+    let texts = settings.actions.iter().filter_map(|action| match action {
+        AutomationAction::Say(text) | AutomationAction::Note(text) => Some(text.as_str()),
+        _ => None,
+    });
+    texts.collect()
 }
 
 /// Succeeds even if there is no such rule.

@@ -12,10 +12,11 @@ use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
-use node_services::{appearance, resources};
+use node_services::resources;
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::sessions::{SessionView, read_site_session};
 use node_sockets::calls::ticket_numbers;
+use node_sockets::site::public_name::public_name;
 use proto::ids::{AgentId, TeamId};
 use proto::log::command::AgentRole;
 use proto::model::resources::ItemKind;
@@ -193,9 +194,20 @@ async fn set(
         return Err(Problem::refused("text must be 1 to 8192 bytes"));
     }
     let agent = agent_of(&caller).filter(|_| mine);
+    if variables::check(&outside_code(&text), &[]).is_err() {
+        let all: Vec<(String, StoredReply)> = resources::all_for(&app, caller.site, ItemKind::Canned, agent).await?;
+        let before = all.iter().find(|(known, _)| is_same(known, &name));
+        let stored_text = before.map_or("", |(_, reply)| reply.text.as_str());
+        variables::check(&outside_code(&text), &[stored_text]).map_err(Problem::refused)?;
+    }
     let reply = StoredReply { text, team, agent };
     let stored = resources::put(&app, caller.site, ItemKind::Canned, name, Some(&reply)).await?;
     Ok(Json(CannedView { shortcut: resources::unprefixed_name(&stored), text: reply.text, team, mine }))
+}
+
+/// The parts of a text that are not code. The console sends a template in code as it is.
+fn outside_code(text: &str) -> Vec<&str> {
+    text.split('`').step_by(2).collect()
 }
 
 /// Succeeds even if there is no such reply.
@@ -281,15 +293,15 @@ pub async fn fill(app: &Data<App>, caller: &Caller, view: &SessionView, text: &s
         let numbers = Box::pin(ticket_numbers::read_for_route(app, caller.site, vec![view.session])).await?;
         number = numbers.get(&(view.session, view.conversations)).copied();
     }
-    let mut widget_name = None;
-    if text.contains("site") || text.contains("agent.name") {
-        widget_name = Box::pin(appearance::of_site(app, caller.site)).await?.name;
+    let mut site = None;
+    if variables::names(text).any(|name| matches!(name, "site" | "agent.name")) {
+        let node = app.cluster.clone();
+        let id = caller.site;
+        let name = app.on_cluster_runtime(async move { public_name(&node, id).await }).await.flatten();
+        site = Some(name.ok_or_else(|| Problem::unavailable("the site's name cannot be read now: try again"))?);
     }
-    let (site_id, display_name) = read_meta(app, |state| {
-        let display_name = agent_of(caller).and_then(|agent| state.display_name(agent)).map(str::to_owned);
-        (state.sites.get(&caller.site).map(|row| row.name.clone()), display_name)
-    })?;
-    let site = widget_name.or(site_id);
+    let display_name =
+        read_meta(app, |state| agent_of(caller).and_then(|agent| state.display_name(agent)).map(str::to_owned))?;
     let value = |name: &str| match name {
         "site" => site.clone(),
         "agent.name" => display_name.clone(),

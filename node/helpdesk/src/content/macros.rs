@@ -4,7 +4,7 @@
 
 use super::canned;
 use crate::conversations::emails::send::EmailRecipients;
-use crate::conversations::writes::{SessionWriter, WriteKind};
+use crate::conversations::writes::{SessionWriter, WriteKind, check_agent_available, check_team};
 use crate::names::Named;
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path, Query, ReqData};
@@ -18,7 +18,10 @@ use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_services::resources;
-use proto::log::command::AgentRole;
+use node_sockets::calls::meta::read_meta;
+use node_sockets::calls::sessions::SessionView;
+use proto::ids::{AgentId, TeamId};
+use proto::log::command::{AgentRole, Party};
 use proto::model::action::Act;
 use proto::model::resources::ItemKind;
 use proto::variables;
@@ -121,6 +124,16 @@ pub struct RunQuery {
     seen: Option<u64>,
 }
 
+impl MacroBody {
+    fn texts(&self) -> Vec<&str> {
+        let texts = self.actions.iter().filter_map(|action| match action {
+            Action::Say(text) | Action::Note(text) => Some(text.as_str()),
+            _ => None,
+        });
+        texts.collect()
+    }
+}
+
 impl Action {
     fn validation_error(&self) -> Option<&'static str> {
         let is_text = |text: &String, max: usize| !text.trim().is_empty() && text.len() <= max;
@@ -135,14 +148,10 @@ impl Action {
             Action::Transfer(TransferTarget { agent: Some(_), team: Some(_) }) => {
                 Some("a transfer can specify an agent or a team, but not both")
             }
-            Action::Transfer(TransferTarget { agent: Some(agent), .. })
-                if agent.parse::<proto::ids::AgentId>().is_err() =>
-            {
+            Action::Transfer(TransferTarget { agent: Some(agent), .. }) if agent.parse::<AgentId>().is_err() => {
                 Some("the agent of a transfer must be an ID, e.g. a17")
             }
-            Action::Transfer(TransferTarget { team: Some(team), .. })
-                if team.parse::<proto::ids::TeamId>().is_err() =>
-            {
+            Action::Transfer(TransferTarget { team: Some(team), .. }) if team.parse::<TeamId>().is_err() => {
                 Some("the team of a transfer must be an ID, e.g. t2")
             }
             Action::Close(reason) if reason.len() > chat::limits::REASON_BYTES_MAX => Some("the reason is too long"),
@@ -196,6 +205,12 @@ async fn set(
         return Err(Problem::refused(
             "snooze, transfer and close must come last, because they unassign you from the conversation",
         ));
+    }
+    if variables::check(&body.texts(), &[]).is_err() {
+        let all: Vec<(String, MacroBody)> = resources::all(&app, site, ItemKind::Macro).await?;
+        let before = all.iter().find(|(known, _)| text::is_same(known, &name));
+        let stored_texts = before.map(|(_, stored)| stored.texts()).unwrap_or_default();
+        variables::check(&body.texts(), &stored_texts).map_err(Problem::refused)?;
     }
     let name = resources::put(&app, site, ItemKind::Macro, name, Some(&body)).await?;
     Ok(Json(MacroView { name, actions: body.actions }))
@@ -260,6 +275,12 @@ async fn run_actions(
             return Err(Problem::refused(format!("the variable {variable} has no value: {advice}")));
         }
     }
+    if let Some(Action::Transfer(to)) = body.actions.last() {
+        Box::pin(check_target(app, caller, &writer.view, to)).await.map_err(|problem| {
+            let detail = format!("action {} (transfer): {}. No action ran", body.actions.len(), problem.detail);
+            Problem { detail, ..problem }.of_kind("transfer-unavailable")
+        })?;
+    }
     if body.actions.iter().any(|action| action.is_last() || matches!(action, Action::Say(_))) {
         writer.take_if_queued(None).await?;
     }
@@ -271,6 +292,28 @@ async fn run_actions(
         })?;
     }
     Ok(Json(MacroResult { done: body.actions.len() }))
+}
+
+/// Refuses a transfer that cannot succeed, before a reply has announced it to the customer.
+async fn check_target(
+    app: &Data<App>,
+    caller: &Caller,
+    view: &SessionView,
+    to: &TransferTarget,
+) -> Result<(), Problem> {
+    let site = caller.site;
+    check_team(app, site, id_of::<TeamId>("team", to.team.as_deref())?).await?;
+    let agent = id_of::<AgentId>("agent", to.agent.as_deref())?;
+    let Some(agent) = agent.filter(|agent| view.agent != Some(*agent) && caller.party() != Party::Agent(*agent)) else {
+        return Ok(());
+    };
+    let is_assignable = read_meta(app, |state| {
+        state.is_assignable(agent) && state.active_agent(agent).is_some_and(|row| row.site == site)
+    })?;
+    if !is_assignable {
+        return Err(Problem::not_found("no such agent: they may be removed, suspended or a viewer"));
+    }
+    check_agent_available(app, view.session, agent).await
 }
 
 /// Runs one action. `part` distinguishes it from the other actions with the same idempotency key. `read` is the latest

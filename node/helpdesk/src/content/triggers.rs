@@ -111,6 +111,8 @@ async fn set(
     }
     let change = async |stored: Option<Rule>| {
         let rule = patch.apply(stored.as_ref())?;
+        let stored_text = stored.as_ref().map_or("", |before| before.text.as_str());
+        proto::variables::check(&[&rule.text], &[stored_text]).map_err(Problem::refused)?;
         rule.fault().map_or(Ok(rule), |fault| Err(Problem::refused(fault)))
     };
     let (name, rule) = resources::update(&app, site, ItemKind::Trigger, &name, change).await?;

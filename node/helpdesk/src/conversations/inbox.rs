@@ -15,6 +15,7 @@ use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::query::QueryTime;
 use node_services::http::route::Route;
+use node_sockets::calls::ask::members;
 use node_sockets::calls::sessions::SessionState;
 use node_sockets::reads::inbox::{
     InboxRequest, LINES_MAX, Lines, LinesRequest, PartialInboxPage, Place, Sort, earlier,
@@ -52,7 +53,8 @@ pub fn routes() -> Vec<Route<Access>> {
 #[derive(Debug, Default, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub struct InboxQuery {
-    /// Filter by a comma-separated list of states: `open`, `waiting`, `snoozed`, `closed`. Default: all states.
+    /// Filter by a comma-separated list of states: `open`, `waiting`, `snoozed`, `closed`. `closed` omits spam,
+    /// merged tickets and side conversations. Default: all conversations.
     #[param(pattern = "^(open|waiting|snoozed|closed)(,(open|waiting|snoozed|closed))*$", nullable = false)]
     state: Option<String>,
     /// Filter by the current or last assigned agent.
@@ -95,6 +97,10 @@ pub struct InboxQuery {
     /// Return only conversations that wait for the customer. Their state is `snoozed`. Default: false.
     #[param(nullable = false)]
     waiting_for_customer: Option<bool>,
+    /// Also return the number of unread conversations in the whole list. Requires `agent`, and excludes `sla`.
+    /// Default: false.
+    #[param(nullable = false)]
+    count_unread: Option<bool>,
     /// The sort order: `last` (default) for most recent activity first, `wait` for longest wait for a reply first, or
     /// `due` for earliest SLA due time first.
     #[param(inline, nullable = false)]
@@ -115,12 +121,18 @@ pub struct InboxView {
     pub next: Option<Place>,
     /// The total number of matches, or null if the list includes closed conversations, or with `waiting_for_customer`.
     pub total: Option<u64>,
+    /// The number of matches with unread messages. Only with `count_unread`, and omitted while nodes of release 0.5.0 lead
+    /// shards.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub unread: Option<u64>,
     /// Whether some conversations are missing because a shard currently has no leader.
     pub partial: bool,
 }
 
 pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>) -> Answer<InboxView> {
-    Ok(Json(read_page(&app, &request_of(&app, site, &query).await?).await?))
+    let request = InboxRequest { only_resolved: query.state.is_some(), ..request_of(&app, site, &query).await? };
+    Ok(Json(read_page(&app, &request).await?))
 }
 
 /// Validates a query, and resolves its names.
@@ -140,6 +152,8 @@ pub async fn request_of(app: &Data<App>, site: SiteId, query: &InboxQuery) -> Re
         who: words("who", query.who.as_deref())?,
         sla: query.sla,
         waiting_for_customer: query.waiting_for_customer == Some(true),
+        only_resolved: false,
+        count_unread: query.count_unread == Some(true),
         sort: query.sort.unwrap_or_default(),
         after: id_of("after", query.after.as_deref())?,
         limit: query.limit.unwrap_or(LINES_DEFAULT),
@@ -147,17 +161,47 @@ pub async fn request_of(app: &Data<App>, site: SiteId, query: &InboxQuery) -> Re
     if !(1..=LINES_MAX).contains(&request.limit) {
         return Err(Problem::bad_request("limit must be 1 to 200"));
     }
+    // The first count loads every match, which is too slow for a whole site.
+    if request.count_unread && (request.agent.is_none() || request.sla.is_some()) {
+        return Err(Problem::bad_request("count_unread requires agent, and cannot be combined with sla"));
+    }
     Ok(request)
 }
 
+/// A node builds every row that it returns, so each is first asked only for its share of the page. If the rows are spread
+/// too unevenly for that, a second request fills the page.
 pub async fn read_page(app: &App, request: &InboxRequest) -> Result<InboxView, Problem> {
+    let limit = request.limit;
+    let share = share_of(limit, members(&app.cluster).len());
+    let mut page = read_part(app, &InboxRequest { limit: share, ..request.clone() }, limit).await?;
+    let missing = limit - page.lines.len();
+    if share < limit && missing > 0 && page.next.is_some() {
+        let rest = InboxRequest { after: page.next, limit: missing, count_unread: false, ..request.clone() };
+        let mut rest = Box::pin(read_part(app, &rest, missing)).await?;
+        // A conversation can move down the list between the two requests.
+        page.lines.retain(|line| rest.lines.iter().all(|newer| newer.session != line.session));
+        page.lines.append(&mut rest.lines);
+        page.next = rest.next;
+        page.partial |= rest.partial;
+    }
+    Ok(page)
+}
+
+/// The rows to request from each node: its mean share of the page, plus about two standard deviations.
+fn share_of(limit: usize, nodes: usize) -> usize {
+    let mean = limit.div_ceil(nodes.max(1));
+    (mean + 2 * mean.isqrt() + 1).min(limit)
+}
+
+async fn read_part(app: &App, request: &InboxRequest, limit: usize) -> Result<InboxView, Problem> {
     let found: Vec<PartialInboxPage> = ask_leaders(app, request).await?;
     let partial = is_partial(app, found.iter().flat_map(|found| &found.shards));
     let has_closed = request.states.is_empty() || request.states.contains(&SessionState::Closed);
     let total = ((!has_closed || request.sla.is_some()) && !request.waiting_for_customer)
         .then(|| found.iter().map(|found| found.open).sum());
-    let (lines, next) = merge(found, request.limit);
-    Ok(InboxView { lines, next, total, partial })
+    let unread = found.iter().map(|found| found.unread).sum::<Option<u64>>().filter(|_| request.count_unread);
+    let (lines, next) = merge(found, limit);
+    Ok(InboxView { lines, next, total, unread, partial })
 }
 
 /// Merges the pages of all nodes into one.
@@ -263,13 +307,20 @@ mod tests {
             snoozed_until_ms: None,
             sla: None,
             left_ms: None,
+            message_ms: None,
         };
         let lines = times.iter().map(|ms| (place(*ms), line(ms))).collect();
-        PartialInboxPage { shards: Vec::new(), lines, next: next.map(place), open: 0 }
+        PartialInboxPage { shards: Vec::new(), lines, next: next.map(place), open: 0, unread: None }
     }
 
     fn times((lines, next): (Vec<InboxLine>, Option<Place>)) -> (Vec<u64>, Option<Place>) {
         (lines.iter().map(|line| line.at_ms).collect(), next)
+    }
+
+    #[test]
+    fn each_node_builds_little_more_than_its_share_of_a_page() {
+        assert_eq!([1, 3, 5].map(|nodes| share_of(30, nodes)), [30, 17, 11]);
+        assert_eq!([1, 200].map(|limit| share_of(limit, 3)), [1, 84]);
     }
 
     #[test]

@@ -1,14 +1,16 @@
 //! Collects the parts of a list from the leaders of all shards.
-//! Invariant: no two of the returned responses name the same shard.
+//! Invariant: no two of the responses that `ask_leaders` returns name the same shard.
 
+use futures_util::future::try_join_all;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
 use node_services::app::App;
 use node_services::automation::preview::PartialPreview;
-use node_sockets::calls::ask::ask_all;
+use node_sockets::calls::ask::{ask, ask_all, leader_of};
 use node_sockets::reads::inbox::{Counts, Lines, PartialInboxPage};
 use node_sockets::reads::tickets::PartialTickets;
 use proto::ids::{NodeId, SessionId, ShardId};
+use proto::log::command::Target;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -38,6 +40,23 @@ where
         return Err(Problem::unavailable("the inbox is temporarily unavailable: try again"));
     }
     Ok(without_overlap(found, |shard| app.cluster.leader_of(shard)))
+}
+
+/// Sends the request once to each node that leads one of the targets. The responses may overlap in other shards.
+/// # Errors
+/// One of the targets has no leader that responds.
+pub async fn ask_leaders_of<R>(app: &App, targets: Vec<Target>, request: &R) -> Result<Vec<R::Response>, Problem>
+where
+    R: PeerRequest,
+    R::Response: ShardResponse,
+{
+    let shards: BTreeSet<ShardId> = targets.into_iter().map(|target| app.cluster.router.shard_of(target)).collect();
+    let leaders: BTreeSet<NodeId> = shards.iter().map(|shard| leader_of(app, *shard)).collect::<Result<_, _>>()?;
+    let found = try_join_all(leaders.into_iter().map(|leader| ask(app, leader, request))).await?;
+    if shards.iter().any(|shard| !found.iter().any(|part| part.shards().contains(shard))) {
+        return Err(Problem::unavailable("a shard is changing its leader: try again in a moment"));
+    }
+    Ok(found)
 }
 
 /// Whether any shard is missing from the responses.

@@ -9,6 +9,7 @@ pub mod export;
 pub mod fuzzing;
 pub mod inbox;
 mod leaders;
+pub mod pane;
 pub mod reads;
 pub mod search;
 mod send_body;

@@ -5,6 +5,7 @@ use crate::names::agent_filter;
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path, Query};
 use actix_web::{HttpRequest, HttpResponse};
+use futures_util::future::try_join;
 use node_base::http::paging::{id_of, limit};
 use node_base::http::problem::Problem;
 use node_services::app::App;
@@ -13,14 +14,14 @@ use node_services::http::event_schema::SessionEvent;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_sockets::calls::session_list::{SessionsRequest, find_sessions};
-use node_sockets::calls::sessions::{Conversation, SessionPath, SessionState, read_site_session};
+use node_sockets::calls::sessions::{Conversation, SessionPath, SessionState, parse_session_id, read_site_session};
 use node_sockets::calls::shards::call_session;
 use node_sockets::compression::{compressed, has_secrets};
 use node_sockets::connection::{client_event, with_names};
 use proto::client;
 use proto::client::limits::{HISTORY_LIMIT_DEFAULT, HISTORY_LIMIT_MAX};
-use proto::ids::{AgentId, SessionId, VisitorId};
-use proto::log::command::AgentRole;
+use proto::ids::{AgentId, SessionId, SiteId, VisitorId};
+use proto::log::command::{AgentRole, Event};
 use proto::peer::{Page, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -159,15 +160,38 @@ async fn events(
         (None, None) => Page::Latest,
         (Some(_), Some(_)) => return Err(Problem::bad_request("specify either after or before, not both")),
     };
-    let Conversation { session, visitor, .. } = read_site_session(&app, site, &path.session).await?.shown;
+    let session = parse_session_id(&path.session)?;
+    // The reads run together. The history's error counts last, because it would reveal another site's session.
+    let history = async { Ok::<_, Problem>(Box::pin(read_events(&app, site, session, page, limit)).await) };
+    let (view, history) = try_join(Box::pin(read_site_session(&app, site, &path.session)), history).await?;
+    let (events, head) = history?;
+    let page = HistoryView { events: agent_events(&app, &view.shown, &events), head };
+    Ok(history_response(&request, &page, has_secrets(&page.events)).await)
+}
+
+/// Returns a page of events, and the session's head.
+pub(super) async fn read_events(
+    app: &App,
+    site: SiteId,
+    session: SessionId,
+    page: Page,
+    limit: u64,
+) -> Result<(Vec<Event>, u64), Problem> {
     let call = ShardCall::History { session, page, limit: limit as u32, site: Some(site) };
-    match call_session(&app, session, call).await? {
-        ShardReply::History { events, head } => {
-            let event = |event| with_names(&app.hub, client_event(session, visitor, event, true)).into_owned();
-            let page = HistoryView { events: events.iter().map(event).collect(), head };
-            let response = HttpResponse::Ok().json(&page);
-            Ok(if has_secrets(&page.events) { response } else { compressed(&request, response).await })
-        }
+    match call_session(app, session, call).await? {
+        ShardReply::History { events, head } => Ok((events, head)),
         _ => Err(node_sockets::calls::meta::unexpected()),
     }
+}
+
+/// The events as agents see them.
+pub(super) fn agent_events(app: &App, of: &Conversation, events: &[Event]) -> Vec<client::Event<'static>> {
+    let shown = events.iter().map(|event| client_event(of.session, of.visitor, event, true));
+    shown.map(|event| with_names(&app.hub, event).into_owned()).collect()
+}
+
+/// Compresses the body unless it has a credential.
+pub(super) async fn history_response(request: &HttpRequest, body: &impl Serialize, is_secret: bool) -> HttpResponse {
+    let response = HttpResponse::Ok().json(body);
+    if is_secret { response } else { compressed(request, response).await }
 }

@@ -8,7 +8,7 @@ use crate::names::{agent_filter, team_filter};
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Query};
 use chat::limits::SCORE_MAX;
-use futures_util::future::join_all;
+use futures_util::future::try_join_all;
 use node_base::http::problem::Problem;
 use node_search::ParsedQuery;
 use node_services::app::App;
@@ -270,21 +270,13 @@ async fn search(app: Data<App>, Tenant(site): Tenant, query: Query<SearchQuery>)
     let states = states(filters.state.as_deref())?;
     let request = SearchRequest { after, limit, ..request };
     let shards = app.cluster.router.shards();
-    let replies = join_all(shards.iter().map(|shard| search_shard(&app, *shard, &request, allow_partial))).await;
-    let mut pages = Vec::new();
-    for (shard, reply) in shards.iter().zip(replies) {
-        match reply {
-            ShardReply::SearchResults(mut page) => {
-                page.hits.retain(|hit| states.is_empty() || states.contains(&hit.standing.into()));
-                pages.push(page);
-            }
-            ShardReply::Refused(refused) => return Err(refusal(&refused)),
-            _ if allow_partial => {}
-            _ => {
-                let detail = format!("{shard} has no leader or no search index right now: try again in a moment");
-                return Err(Problem::unavailable(detail));
-            }
-        }
+    // A shard that filters checks many candidates for each page, so it is asked only once.
+    let is_filtered = request.has_conversation_filters() || !states.is_empty();
+    let first_limit = if is_filtered { limit } else { first_limit(limit, shards.len()) };
+    let ask = |shard, request| search_shard(&app, shard, request, allow_partial);
+    let mut pages = Box::pin(read_pages(&shards, &request, first_limit, ask)).await?;
+    for page in &mut pages {
+        page.hits.retain(|hit| states.is_empty() || states.contains(&hit.standing.into()));
     }
     if pages.is_empty() {
         return Err(Problem::unavailable("no shard can be searched right now: try again in a moment"));
@@ -294,12 +286,59 @@ async fn search(app: Data<App>, Tenant(site): Tenant, query: Query<SearchQuery>)
     Ok(Json(SearchView { hits: hits.into_iter().map(view).collect(), next: next.map(format_cursor), behind, partial }))
 }
 
-/// A partial search does not wait for a shard that has no leader.
-async fn search_shard(app: &App, shard: ShardId, request: &SearchRequest, allow_partial: bool) -> ShardReply {
-    if allow_partial && !app.cluster.is_available(shard) {
-        return ShardReply::Unknown;
+/// Twice a shard's share of a page, which is usually enough. Each hit costs the shard a read and a snippet.
+fn first_limit(limit: u32, shards: usize) -> u32 {
+    (2 * limit).div_ceil(shards.max(1) as u32).min(limit)
+}
+
+/// Asks each shard for `first_limit` hits, and then for more if they could be on the merged page. Shards for which `ask`
+/// returns `None` are left out.
+async fn read_pages<F: Future<Output = Result<Option<SearchPage>, Problem>>>(
+    shards: &[ShardId],
+    request: &SearchRequest,
+    first_limit: u32,
+    ask: impl Fn(ShardId, SearchRequest) -> F,
+) -> Result<Vec<SearchPage>, Problem> {
+    let first = shards.iter().map(|shard| ask(*shard, SearchRequest { limit: first_limit, ..request.clone() }));
+    let mut pages = try_join_all(first).await?;
+    if first_limit < request.limit {
+        let mut continued = Vec::new();
+        let mut reads = Vec::new();
+        for (at, page) in pages.iter().enumerate() {
+            let Some(next) = page.as_ref().and_then(|page| page.next) else { continue };
+            let newer = pages.iter().flatten().flat_map(|page| &page.hits).filter(|hit| hit.place >= next).count();
+            let limit = request.limit.saturating_sub(newer as u32);
+            if limit > 0 {
+                continued.push(at);
+                reads.push(ask(shards[at], SearchRequest { after: Some(next), limit, ..request.clone() }));
+            }
+        }
+        for (at, more) in continued.into_iter().zip(try_join_all(reads).await?) {
+            let both = pages[at].take().zip(more);
+            pages[at] = both.map(|(page, more)| SearchPage { hits: [page.hits, more.hits].concat(), ..more });
+        }
     }
-    call_shard(app, shard, ShardCall::Search(Box::new(request.clone()))).await
+    Ok(pages.into_iter().flatten().collect())
+}
+
+/// Returns `None` if a partial search skips the shard. It does not wait for one that has no leader.
+async fn search_shard(
+    app: &App,
+    shard: ShardId,
+    request: SearchRequest,
+    allow_partial: bool,
+) -> Result<Option<SearchPage>, Problem> {
+    if allow_partial && !app.cluster.is_available(shard) {
+        return Ok(None);
+    }
+    match call_shard(app, shard, ShardCall::Search(Box::new(request))).await {
+        ShardReply::SearchResults(page) => Ok(Some(page)),
+        ShardReply::Refused(refused) => Err(refusal(&refused)),
+        _ if allow_partial => Ok(None),
+        _ => Err(Problem::unavailable(format!(
+            "{shard} has no leader or no search index right now: try again in a moment"
+        ))),
+    }
 }
 
 /// Merges the pages of all shards into one.
@@ -366,6 +405,7 @@ fn view(hit: SearchHit) -> HitView {
 mod tests {
     use super::*;
     use proto::peer::search::Standing;
+    use std::cell::Cell;
 
     fn place(ts_ms: u64, session: u128) -> SearchPosition {
         SearchPosition { ts_ms, session: SessionId(session), seq: 7 }
@@ -404,6 +444,46 @@ mod tests {
         assert_eq!((times(&stopped), stopped.next), (vec![9, 8], Some(place(6, 2))));
         let empty = merge(vec![page(&[], 1, Some(4)), page(&[], 2, None)], 10);
         assert_eq!((times(&empty), empty.next), (vec![], Some(place(4, 1))));
+    }
+
+    /// Reads the first 20 of the hits at the times 1 to 600, in six shards. Also returns how many hits the shards sent.
+    async fn first_page(shard_of: impl Fn(u64) -> u64) -> (SearchPage, usize) {
+        let sent = Cell::new(0);
+        let ask = |shard: ShardId, request: SearchRequest| {
+            let before = request.after.map_or(601, |after| after.ts_ms);
+            let all: Vec<u64> = (1..before).rev().filter(|ts_ms| shard_of(*ts_ms) == u64::from(shard.0)).collect();
+            let (found, rest) = all.split_at(all.len().min(request.limit as usize));
+            sent.set(sent.get() + found.len());
+            std::future::ready(Ok(Some(page(found, 1, found.last().copied().filter(|_| !rest.is_empty())))))
+        };
+        let request = SearchRequest {
+            site: SiteId(1),
+            text: String::new(),
+            by: None,
+            from_ms: None,
+            to_ms: None,
+            agent: None,
+            team: None,
+            label: None,
+            standing: None,
+            rating: None,
+            channel: None,
+            after: None,
+            limit: 20,
+        };
+        let shards = [1, 2, 3, 4, 5, 6].map(ShardId);
+        let pages = read_pages(&shards, &request, first_limit(20, shards.len()), ask).await.unwrap();
+        (merge(pages, 20), sent.get())
+    }
+
+    #[tokio::test]
+    async fn shards_send_few_hits_beyond_the_page_however_they_are_spread() {
+        let newest: Vec<u64> = (581..=600).rev().collect();
+        for (run, sent_max) in [(1, 42), (3, 42), (8, 61), (100, 61), (1_000, 20)] {
+            let (page, sent) = first_page(|ts_ms| (600 - ts_ms) / run % 6 + 1).await;
+            assert_eq!((&times(&page), page.next), (&newest, Some(place(581, 1))), "runs of {run}");
+            assert!(sent <= sent_max, "{sent} hits for runs of {run}");
+        }
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Lists tickets page by page, last changed first. It reads the inbox's index, or the sessions of one customer.
 //! Invariant: each session is listed once, with its open or last conversation.
 
-use super::inbox::{ask_leaders, is_partial, merge, states};
+use super::inbox::{InboxView, ask_leaders, is_partial, merge, read_page, states};
 use super::tickets::{Tickets, TicketsQuery, by_sessions};
 use super::time_range::time_range;
 use crate::customers::directory::{all_sessions, lookup};
@@ -30,8 +30,8 @@ pub(super) async fn page(app: &App, site: SiteId, query: &TicketsQuery) -> Resul
     if !(1..=LINES_MAX).contains(&request.limit) {
         return Err(Problem::bad_request("limit must be 1 to 200"));
     }
-    let found: Vec<PartialInboxPage> = match (&query.customer, &query.user) {
-        (None, None) => ask_leaders(app, &request).await?,
+    let InboxView { lines, next, partial, .. } = match (&query.customer, &query.user) {
+        (None, None) => Box::pin(read_page(app, &request)).await?,
         (Some(session), None) => Box::pin(of_customer(app, &request, parse_session_id(session)?)).await?,
         (None, Some(user)) => match Box::pin(lookup::by_user(app, site, user)).await? {
             Some(customer) => Box::pin(of_customer(app, &request, customer.session)).await?,
@@ -39,8 +39,6 @@ pub(super) async fn page(app: &App, site: SiteId, query: &TicketsQuery) -> Resul
         },
         (Some(_), Some(_)) => return Err(Problem::bad_request("specify either customer or user")),
     };
-    let partial = is_partial(app, found.iter().flat_map(|part| &part.shards));
-    let (lines, next) = merge(found, request.limit);
     let details = by_sessions(app, site, lines.iter().map(|line| line.session).collect()).await?;
     let with_line = |ticket: TicketView| {
         let line = lines.iter().find(|line| line.session == ticket.session)?;
@@ -51,8 +49,8 @@ pub(super) async fn page(app: &App, site: SiteId, query: &TicketsQuery) -> Resul
 }
 
 /// The index has no customers, so this reads and filters the rows of all their sessions.
-async fn of_customer(app: &App, request: &InboxRequest, customer: SessionId) -> Result<Vec<PartialInboxPage>, Problem> {
-    let mut all = PartialInboxPage { shards: Vec::new(), lines: Vec::new(), next: None, open: 0 };
+async fn of_customer(app: &App, request: &InboxRequest, customer: SessionId) -> Result<InboxView, Problem> {
+    let mut all = PartialInboxPage { shards: Vec::new(), lines: Vec::new(), next: None, open: 0, unread: None };
     for sessions in all_sessions(app, request.site, customer).await?.chunks(LINES_MAX) {
         let parts = ask_leaders(app, &LinesRequest { site: request.site, sessions: sessions.to_vec() }).await?;
         all.shards = parts.iter().flat_map(|part| &part.shards).copied().collect();
@@ -63,7 +61,9 @@ async fn of_customer(app: &App, request: &InboxRequest, customer: SessionId) -> 
             break;
         }
     }
-    Ok(vec![all])
+    let partial = is_partial(app, all.shards.iter());
+    let (lines, next) = merge(vec![all], request.limit);
+    Ok(InboxView { lines, next, total: None, unread: None, partial })
 }
 
 fn matches(request: &InboxRequest, line: &InboxLine) -> bool {

@@ -2,6 +2,7 @@
 //! Invariant: only conversations of the credential's site are returned.
 
 use super::inbox::{ask_leaders, is_partial, session_ids};
+use super::leaders::ask_leaders_of;
 use super::writes::SessionWriter;
 use crate::tenant::Tenant;
 use actix_web::HttpRequest;
@@ -20,7 +21,7 @@ use node_sockets::reads::inbox::Place;
 use node_sockets::reads::tickets::{PartialTickets, TicketPriority, TicketView, TicketsRequest};
 use node_sockets::site::desk::ChannelName;
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::{AgentRole, Command};
+use proto::log::command::{AgentRole, Command, Target};
 use proto::model::ticket::TicketChange;
 use proto::peer::ShardCall;
 use serde::{Deserialize, Serialize};
@@ -116,6 +117,24 @@ async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<TicketsQuery>) 
 pub(crate) async fn by_sessions(app: &App, site: SiteId, sessions: Vec<SessionId>) -> Result<Tickets, Problem> {
     let request = TicketsRequest { site, sessions, number: None };
     let found: Vec<PartialTickets> = ask_leaders(app, &request).await?;
+    let tickets = assemble(&request.sessions, &found);
+    Ok(Tickets { tickets, next: None, partial: is_partial(app, found.iter().flat_map(|part| &part.shards)) })
+}
+
+/// Like [`by_sessions`], but asks only the leaders that have these tickets, and fails if one is missing.
+pub(super) async fn from_own_shards(
+    app: &App,
+    site: SiteId,
+    sessions: Vec<SessionId>,
+) -> Result<Vec<TicketView>, Problem> {
+    let targets = sessions.iter().copied().map(Target::Session).chain([Target::Desk(site)]).collect();
+    let request = TicketsRequest { site, sessions, number: None };
+    let found = ask_leaders_of(app, targets, &request).await?;
+    Ok(assemble(&request.sessions, &found))
+}
+
+/// Adds the desk's numbers and customers to the tickets.
+fn assemble(sessions: &[SessionId], found: &[PartialTickets]) -> Vec<TicketView> {
     let ticket_of = |session: &SessionId| {
         let ticket = found.iter().flat_map(|part| &part.tickets).find(|ticket| ticket.session == *session)?;
         let mut numbers = found.iter().flat_map(|part| &part.numbers);
@@ -124,8 +143,7 @@ pub(crate) async fn by_sessions(app: &App, site: SiteId, sessions: Vec<SessionId
             found.iter().flat_map(|part| &part.customers).find(|(of, _)| of == session).map(|(_, root)| *root);
         Some(TicketView { number: number.map(|(.., number)| *number), customer, ..ticket.clone() })
     };
-    let tickets = request.sessions.iter().filter_map(ticket_of).collect();
-    Ok(Tickets { tickets, next: None, partial: is_partial(app, found.iter().flat_map(|part| &part.shards)) })
+    sessions.iter().filter_map(ticket_of).collect()
 }
 
 async fn by_number(app: &App, site: SiteId, number: u64) -> Result<Tickets, Problem> {

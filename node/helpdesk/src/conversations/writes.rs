@@ -5,7 +5,7 @@ use super::event_writer::EventWriter;
 pub use super::event_writer::SentView;
 pub use super::send_body::{SendBody, WriteKind};
 use crate::names::Named;
-use crate::routing::desk::read_desk;
+use crate::routing::desk::{desk_of, read_desk};
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json, Path, ReqData};
 use node_base::http::problem::Problem;
@@ -25,6 +25,7 @@ use proto::ids::{AgentId, SessionId, SiteId, TeamId};
 use proto::log::command::{AgentRole, Command, EventBody, Party, Target};
 use proto::model::action::Act;
 use proto::peer::{Page, Refused, ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::Deserialize;
 use std::time::{Duration, Instant};
 use utoipa::ToSchema;
@@ -208,14 +209,17 @@ impl<'a> SessionWriter<'a> {
     /// Transfers the open conversation to an agent, a team, or any available agent. `note` is written first, so that
     /// the next agent sees it.
     /// # Errors
-    /// The conversation belongs to someone else, there is no such agent, or they are not online.
+    /// The conversation belongs to someone else, there is no such agent or team, or the agent is unavailable.
     pub async fn transfer_to(
         &mut self,
         to: Option<AgentId>,
         team: Option<TeamId>,
         note: Option<String>,
     ) -> Result<(), Problem> {
-        let (session, site, assignee) = (self.view.session, self.caller.site, self.view.agent);
+        let session = self.view.session;
+        let site = self.caller.site;
+        // Before version 7, a shard would ignore the transfer of a snoozed conversation to the queue.
+        let assignee = if self.app.cluster.has(Feature::DeskDefaults) { owner_of(&self.view) } else { self.view.agent };
         let recipient = match (to, team) {
             (Some(_), Some(_)) => return Err(Problem::bad_request("specify either agent or team, not both")),
             (Some(to), None) => Recipient::Agent(to),
@@ -228,33 +232,46 @@ impl<'a> SessionWriter<'a> {
         if let Some(to) = to
             && read_meta(self.app, |state| state.active_agent(to).map(|row| row.site))? != Some(site)
         {
-            return Err(Problem::not_found("no such agent"));
+            return Err(Problem::not_found("no such agent: they may be removed or suspended"));
         }
+        // Any agent can take a queued conversation, so any can move it to a team. Version 6 ignores that move.
+        let moves_in_queue =
+            team.is_some() && self.view.state == SessionState::Waiting && self.app.cluster.has(Feature::DeskDefaults);
         let can_manage_all = match to.filter(|to| self.caller.party() == Party::Agent(*to)) {
             _ if self.caller.role() >= AgentRole::Supervisor => true,
             Some(me) => {
-                is_owned_as_ticket(self.app, site, me, &self.view).await || is_absent(self.app, site, assignee).await
+                is_owned_as_ticket(self.app, site, me, &self.view).await
+                    || is_absent(self.app, site, self.view.agent).await
             }
-            None => false,
+            None => moves_in_queue,
         };
         if to.is_some() && to == assignee {
             // This is a retry, possibly by the previous assignee.
             return Ok(());
         }
-        if !can_manage_all && !self.is_own() {
+        if !can_manage_all && assignee.map(Party::Agent) != Some(self.caller.party()) {
             return Err(not_assignee_error());
         }
-        if to.is_none() && assignee.is_none() && self.view.bot.is_none() {
-            return Err(Problem::refused("the conversation is not assigned: it is queued or snoozed"));
+        if to.is_none() && assignee.is_none() && self.view.bot.is_none() && !moves_in_queue {
+            return Err(Problem::refused("the conversation is not assigned to an agent"));
+        }
+        Box::pin(check_team(self.app, site, team)).await?;
+        if let Some(to) = to
+            && !read_meta(self.app, |state| state.is_assignable(to))?
+        {
+            return Err(Problem::refused("a viewer cannot be assigned conversations"));
         }
         if let Some(text) = note {
+            // The note cannot be taken back, so a transfer that would be refused must fail before it.
+            if let Some(to) = to.filter(|to| self.caller.party() != Party::Agent(*to)) {
+                Box::pin(check_agent_available(self.app, session, to)).await?;
+            }
             self.write_event("note", WriteKind::Act(Act::Note { text, mentions: Vec::new() })).await?;
         }
         let agent = if let Party::Agent(agent) = self.caller.party() { Some(agent) } else { None };
-        let (actor, seen) = (
-            Actor { site, agent, can_manage_all, can_exceed_capacity: self.can_exceed_capacity },
-            self.seen().max(self.view.head),
-        );
+        let actor = Actor { site, agent, can_manage_all, can_exceed_capacity: self.can_exceed_capacity };
+        // The note must not hide that a teammate has taken the queued conversation just before it.
+        let seen = if moves_in_queue { self.view.head } else { self.seen().max(self.view.head) };
         let (node, hub) = (self.app.cluster.clone(), self.app.hub.clone());
         let transferred = self.app.on_cluster_runtime(async move {
             conversation_actions::transfer((&node, &hub), actor, session, recipient, seen).await
@@ -264,9 +281,32 @@ impl<'a> SessionWriter<'a> {
             return Err(unexpected());
         }
         self.expected_assignee =
-            to.map(ExpectedAssignee::Is).or(assignee.map(|assignee| ExpectedAssignee::IsNot(Some(assignee))));
+            to.map(ExpectedAssignee::Is).or(self.view.agent.map(|assignee| ExpectedAssignee::IsNot(Some(assignee))));
         Ok(())
     }
+}
+
+/// Refuses a team that the site does not have. `t0` means all agents.
+pub(crate) async fn check_team(app: &App, site: SiteId, team: Option<TeamId>) -> Result<(), Problem> {
+    if let Some(team) = team.filter(|team| *team != TeamId(0))
+        && !desk_of(app, site).await?.teams.iter().any(|known| known.team == team)
+    {
+        return Err(Problem::not_found("no such team"));
+    }
+    Ok(())
+}
+
+/// Refuses an agent who cannot get the conversation now.
+pub(crate) async fn check_agent_available(app: &Data<App>, session: SessionId, agent: AgentId) -> Result<(), Problem> {
+    let node = app.cluster.clone();
+    let check = async move { conversation_actions::check_available(&node, session, agent).await };
+    let checked = app.on_cluster_runtime(check).await;
+    checked.unwrap_or(Err(ShardReply::Unknown)).or_else(|reply| done(reply).map(drop))
+}
+
+/// The agent who has the conversation, or who snoozed it.
+fn owner_of(view: &SessionView) -> Option<AgentId> {
+    view.agent.or(view.snoozed_until_ms.and(view.last_agent))
 }
 
 /// The expected assignee after a change. The desk notifies the session by shard mail, which takes a moment.
@@ -289,7 +329,7 @@ pub async fn wait_for_assignment(
     loop {
         let view = read_session(app, session).await?;
         let is_expected = match expected_assignee {
-            ExpectedAssignee::Is(agent) => view.agent == Some(agent),
+            ExpectedAssignee::Is(agent) => owner_of(&view) == Some(agent),
             ExpectedAssignee::IsNot(agent) => view.agent != agent,
         };
         if is_expected || Instant::now() >= until {

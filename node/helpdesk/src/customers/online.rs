@@ -11,14 +11,14 @@ use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
-use node_sockets::calls::ask::ask_all;
+use node_sockets::calls::ask::{ask_all, ask_responsive};
 use node_sockets::connection::{Socket, VisitHistory, Who};
 use node_sockets::push::Hub;
 use proto::ids::{NodeId, SessionId, SiteId, VisitorId};
 use proto::log::command::{AgentRole, Target};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::UNIX_EPOCH;
+use std::time::{Duration, UNIX_EPOCH};
 use utoipa::{IntoParams, ToSchema};
 use woothee::parser::Parser;
 
@@ -26,6 +26,8 @@ use woothee::parser::Parser;
 const LIMIT_MAX: usize = 1_000;
 /// Default number of visitors per response.
 const LIMIT_DEFAULT: usize = 100;
+/// How long a list waits for a node that is reachable.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub fn routes() -> Vec<Route<Access>> {
     vec![Route::get(
@@ -130,9 +132,24 @@ async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<OnlineQuery>) -
     let after = node_base::http::paging::id_of("after", query.after.as_deref())?;
     let sessions =
         query.sessions.as_deref().map(crate::conversations::inbox::session_ids).transpose()?.unwrap_or_default();
+    Ok(Json(read_page(&app, site, after, limit, sessions).await))
+}
+
+/// Lists the session's visitor if they are online.
+pub async fn of_session(app: &App, site: SiteId, session: SessionId) -> OnlineView {
+    read_page(app, site, None, 1, vec![session]).await
+}
+
+async fn read_page(
+    app: &App,
+    site: SiteId,
+    after: Option<SessionId>,
+    limit: usize,
+    sessions: Vec<SessionId>,
+) -> OnlineView {
     let request = OnlineRequest { site, after, limit: limit + 1, sessions };
     let nodes = app.cluster.with_meta(|state| state.members().count()).unwrap_or(0);
-    let found: Vec<(NodeId, OnlineResponse)> = ask_all(&app, &request).await;
+    let found: Vec<(NodeId, OnlineResponse)> = ask_responsive(app, &request, RESPONSE_TIMEOUT).await;
     let (mut all, mut count) = (BTreeMap::new(), 0);
     let partial = found.len() < nodes;
     for (_, found) in found {
@@ -143,9 +160,9 @@ async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<OnlineQuery>) -
     }
     let has_more = all.len() > limit;
     let mut visitors: Vec<OnlineVisitor> = all.into_values().take(limit).collect();
-    hide_visits_of_blocked(&app, &mut visitors).await;
+    hide_visits_of_blocked(app, &mut visitors).await;
     let next = visitors.last().map(|online| online.session).filter(|_| has_more);
-    Ok(Json(OnlineView { visitors, count, next, partial }))
+    OnlineView { visitors, count, next, partial }
 }
 
 /// The number of visitors who have a page open.

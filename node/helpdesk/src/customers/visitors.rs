@@ -443,8 +443,8 @@ pub(super) async fn record_erasures(app: &App, sessions: Vec<SessionId>, seal: O
 async fn erase_session(app: &App, view: &SessionView, seal: Option<Seal>) -> Result<(), Problem> {
     let (session, site) = (view.session, view.site);
     let shard = app.cluster.router.shard_of(Target::Session(session));
-    // The reason keeps a channel from asking for a rating.
-    let reason = if view.link.is_some() { ERASURE_REASON } else { "" };
+    // The reason keeps a channel from asking for a rating, and reports from counting the close.
+    let reason = ERASURE_REASON;
     let (mut upto, mut tries) = (view.head, 0);
     loop {
         let command = match seal {
@@ -458,11 +458,7 @@ async fn erase_session(app: &App, view: &SessionView, seal: Option<Seal>) -> Res
             ShardReply::Refused(Refused::Changed) if seal.is_none() && tries < CLOSE_TRIES => {
                 tries += 1;
                 let (by, view) = (Party::System, read_session(app, session).await?);
-                let close = if view.link.is_some() {
-                    Command::CloseIfUnchanged { session, by, seen: view.head, reason: ERASURE_REASON.to_owned() }
-                } else {
-                    Command::Close { session, by }
-                };
+                let close = Command::CloseIfUnchanged { session, by, seen: view.head, reason: reason.to_owned() };
                 call_session(app, session, ShardCall::Propose(close)).await?;
                 // This includes the event that closed the conversation.
                 upto = read_session(app, session).await?.head;

@@ -11,7 +11,7 @@ mod sheet;
 mod time;
 
 use crate::content::labels;
-use crate::routing::desk::desk_of;
+use crate::routing::desk::{desk_of, removed_team_names};
 use crate::tenant::Tenant;
 use actix_web::http::header;
 use actix_web::web::{Data, Query};
@@ -123,7 +123,14 @@ impl Plan {
         missing.sort_unstable();
         missing.dedup();
         let (from, to) = (self.checked.unit.start_ms(self.starts[0]), self.checked.unit.start_ms(self.end));
-        let rows = self.rows(app, sums, sla)?;
+        let mut rows = self.rows(app, sums, sla)?;
+        if self.checked.kind == ReportKind::Team {
+            // A report is available even while the desk's shard has no leader.
+            let names = Box::pin(removed_team_names(app, self.site)).await.unwrap_or_default();
+            for row in &mut rows {
+                row.name = row.team.and_then(|team| names.get(&team).cloned());
+            }
+        }
         Ok(ReportView { from, to, zone: self.zone.clone(), partial: !missing.is_empty(), missing, rows })
     }
 

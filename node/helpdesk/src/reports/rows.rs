@@ -40,7 +40,7 @@ pub struct RowView {
     pub team: Option<TeamId>,
     #[schema(value_type = Option<String>)]
     pub agent: Option<AgentId>,
-    /// Name of the agent.
+    /// Name of the agent, or the name that the team had when it was removed.
     pub name: Option<String>,
     /// The label. If there are too many labels to count separately, a row with an empty label sums up the rest.
     pub label: Option<String>,

@@ -1,7 +1,7 @@
 //! Writes CSV files that people open in a spreadsheet.
 //! Invariant: no cell is a formula, and text is not turned into a number or date.
 
-use crate::routing::desk::desk_of;
+use crate::routing::desk::{desk_of, removed_team_names};
 use actix_web::http::header;
 use actix_web::{HttpResponse, HttpResponseBuilder};
 use jiff::Timestamp;
@@ -46,7 +46,10 @@ impl Sheet {
     /// # Errors
     /// The site's desk has no leader.
     pub async fn new(app: &App, site: SiteId, language: SheetLanguage, zone: TimeZone) -> Result<Sheet, Problem> {
-        let teams = desk_of(app, site).await?.teams.into_iter().map(|team| (team.team, team.rules.name)).collect();
+        let mut teams = Box::pin(removed_team_names(app, site)).await?;
+        let mark = if language == SheetLanguage::Chinese { "（已移除）" } else { " (removed)" };
+        teams.values_mut().for_each(|name| name.push_str(mark));
+        teams.extend(desk_of(app, site).await?.teams.into_iter().map(|team| (team.team, team.rules.name)));
         let agents = read_meta(app, |state| {
             let site_agents = state.agents.iter().filter(|(_, agent)| agent.site == site);
             site_agents.map(|(id, agent)| (*id, state.display_name(*id).unwrap_or(&agent.name).to_owned())).collect()
@@ -58,7 +61,7 @@ impl Sheet {
         if self.language == SheetLanguage::Chinese { chinese } else { english }.to_owned()
     }
 
-    /// A removed team has its ID too, so that two of them stay apart.
+    /// A removed team whose name was not kept has its ID, so that two of them stay apart.
     pub fn team(&self, team: TeamId) -> String {
         match self.teams.get(&team) {
             Some(name) => text_cell(name),

@@ -12,10 +12,12 @@ use chat::{invalid_seat_field, invalid_team_field};
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope, Who};
+use node_services::http::changes;
 use node_services::http::extractors::Answer;
 use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_services::http::updates::{conflict, retry_on_conflict};
+use node_services::resources;
 use node_sockets::calls::ask::{ask, leader_of};
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::shards::call_shard;
@@ -24,9 +26,12 @@ use proto::client::limits::QUEUE_LIMIT_MAX;
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
 use proto::log::command::{AgentRole, Command, Role, Target};
 use proto::model::ownership::OwnershipChange;
+use proto::model::resources::ItemKind;
 use proto::peer::{Refused, ShardCall, ShardReply};
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
+use std::collections::BTreeMap;
 use utoipa::{IntoParams, ToSchema};
 
 pub fn routes() -> Vec<Route<Access>> {
@@ -293,8 +298,35 @@ async fn try_set_team(app: &App, site: SiteId, path: &TeamPath, patch: &Patch<Te
 /// Succeeds even if there is no such team.
 async fn remove_team(app: Data<App>, Tenant(site): Tenant, path: Path<TeamPath>) -> Result<HttpResponse, Problem> {
     let team = team_of(&app, site, &path.team).await?;
+    if let Some(view) = desk_of(&app, site).await?.teams.into_iter().find(|view| view.team == team) {
+        changes::record(&json!({ "name": view.rules.name }), &());
+        Box::pin(keep_name(&app, site, team, &view.rules.name)).await?;
+    }
     set(&app, site, Command::PutTeam { site, team, rules: None }, invalid_team_field(team, None)).await?;
     Ok(HttpResponse::NoContent().finish())
+}
+
+/// Stores the name of a team that is about to be removed, for reports.
+async fn keep_name(app: &App, site: SiteId, team: TeamId, name: &str) -> Result<(), Problem> {
+    if !app.cluster.has(Feature::RemovedTeamNames) {
+        return Ok(());
+    }
+    match resources::put(app, site, ItemKind::RemovedTeam, team.to_string(), Some(&name)).await {
+        Err(problem) if problem.status >= 500 => Err(problem),
+        // A site that can store no more names can still remove a team.
+        _ => Ok(()),
+    }
+}
+
+/// The last names of a site's removed teams. If an ID is in use again, its current name takes precedence.
+/// # Errors
+/// The site's desk has no leader.
+pub async fn removed_team_names(app: &App, site: SiteId) -> Result<BTreeMap<TeamId, String>, Problem> {
+    if !app.cluster.has(Feature::RemovedTeamNames) {
+        return Ok(BTreeMap::new());
+    }
+    let stored: Vec<(String, String)> = resources::all(app, site, ItemKind::RemovedTeam).await?;
+    Ok(stored.into_iter().filter_map(|(team, name)| Some((team.parse::<TeamId>().ok()?, name))).collect())
 }
 
 /// The path parameter that identifies an agent.

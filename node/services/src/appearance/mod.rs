@@ -114,7 +114,7 @@ pub struct Appearance {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(max_length = 1024, example = "https://pinemoss.example/privacy")]
     pub privacy_url: Option<String>,
-    /// The teams that visitors can choose from. If empty, they can choose any team.
+    /// The teams that visitors can choose from. If empty, they get no choice, and a page can name any team.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>, max_items = 64)]
     pub teams: Vec<TeamId>,
@@ -304,12 +304,6 @@ fn from_items(items: Vec<(String, Appearance)>) -> Appearance {
     let mut all = BTreeMap::from_iter(items);
     let logo = all.remove(LOGO_ITEM).and_then(|item| item.logo);
     Appearance { logo, ..all.remove(ITEM).unwrap_or_default() }
-}
-
-/// The name that the site's widget shows, for callers on the cluster's runtime. `None` if there is none or it cannot be
-/// read now.
-pub(super) async fn widget_name(node: &ClusterNode, site: SiteId) -> Option<String> {
-    stored(node, site).await?.name
 }
 
 /// The appearance without its logo, for callers on the cluster's runtime.

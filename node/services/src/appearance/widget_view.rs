@@ -45,7 +45,7 @@ pub struct WidgetView {
     pub email_transcripts: bool,
     /// Whether the site has an enabled trigger.
     pub triggers: bool,
-    /// Whether the site has selected two or more teams for visitors to choose from during business hours.
+    /// Whether the site has selected two or more teams for visitors to choose from.
     pub choose_team: bool,
     /// Whether the greeting depends on the visitor. If so, get it from `POST /v1/visitors/experiments`.
     pub greeting_experiments: bool,

@@ -27,6 +27,7 @@ use node_sockets::calls::quorum::no_majority;
 use proto::ids::SiteId;
 use proto::log::command::{Target, TokenHash};
 use proto::model::audit::{AuditAction, AuditPhase, OPERATORS};
+use proto::version::Feature;
 use sha2::{Digest, Sha256};
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -97,6 +98,30 @@ fn bounded(target: &str) -> String {
     format!("{}{hash}", &target[..end])
 }
 
+/// The name of a blocklist entry is a visitor's address, or says who they are, so it is not logged.
+fn target_of<A>(route: &Route<A>, path: &str) -> String {
+    if route.path == "/v1/blocklist/{name}" {
+        "/v1/blocklist/***".to_owned()
+    } else {
+        bounded(&without_customer_addresses(path))
+    }
+}
+
+/// Masks email addresses in the path and query of a request about a customer, because an erasure cannot change the log.
+fn without_customer_addresses(target: &str) -> String {
+    const DELIMITERS: [char; 4] = ['/', '?', '&', '='];
+    if !["/v1/customers", "/v1/visitors", "/v1/conversations"].iter().any(|prefix| target.starts_with(*prefix)) {
+        return target.to_owned();
+    }
+    let mut result = String::new();
+    for part in target.split_inclusive(DELIMITERS) {
+        let value = part.trim_end_matches(DELIMITERS);
+        result.push_str(if value.contains('@') || value.contains("%40") { "***" } else { value });
+        result.push_str(&part[value.len()..]);
+    }
+    result
+}
+
 fn build_entry<A>(
     app: &App,
     actor: &Actor,
@@ -112,7 +137,7 @@ fn build_entry<A>(
         node: app.cluster.me.to_string(),
         method: route.method.name().to_owned(),
         route: route.path.to_owned(),
-        target: bounded(request.uri().path_and_query().map_or("", |path| path.as_str())),
+        target: target_of(route, request.uri().path_and_query().map_or("", |path| path.as_str())),
         body: None,
     })
 }
@@ -162,7 +187,9 @@ pub async fn run_middleware<A, B: MessageBody + 'static>(
     };
     // Boxed, because the compiler cannot handle futures that are nested so deeply.
     let handler = Box::pin(idempotency::run_middleware(app, route, bearer, request, next));
-    let (result, changes) = changes::collect(handler).await;
+    // Texts are logged only where erasing the site can remove them.
+    let logs_texts = actor.chain != OPERATORS && app.cluster.has(Feature::AuditTexts);
+    let (result, changes) = changes::collect(logs_texts, handler).await;
     let status = match &result {
         Ok(response) => response.status(),
         Err(error) => error.as_response_error().status_code(),
@@ -239,7 +266,7 @@ pub fn refused<A>(app: &Data<App>, route: &Route<A>, actor: &Actor, request: &Se
     if let Ok(act) = build_entry(app, actor, route, request) {
         // Log only the path: a search query can contain a customer's name, address or text, which could never be erased
         // from the log.
-        let act = AuditAction { target: bounded(request.uri().path()), ..act };
+        let act = AuditAction { target: target_of(route, request.uri().path()), ..act };
         // The task is detached, and ends by itself.
         drop(write_in_background(app, actor.chain, AuditAction { phase: AuditPhase::Refused { status }, ..act }));
     }
@@ -256,6 +283,18 @@ mod tests {
         let (one, other) = (bounded(&long("a")), bounded(&long("b")));
         assert!(one.len() <= AUDIT_TARGET_BYTES_MAX && one.len() > AUDIT_TARGET_BYTES_MAX - 2);
         assert!(one.starts_with("/v1/canned/üü") && one != other);
+    }
+
+    #[test]
+    fn customer_addresses_are_masked_in_paths_and_queries() {
+        for (target, expected) in [
+            ("/v1/customers/mia@home.example", "/v1/customers/***"),
+            ("/v1/visitors/erase?email=mia%40home.example&x=1", "/v1/visitors/erase?email=***&x=1"),
+            ("/v1/customers/4f1c/links", "/v1/customers/4f1c/links"),
+            ("/v1/agents/ann@shop.example", "/v1/agents/ann@shop.example"),
+        ] {
+            assert_eq!(without_customer_addresses(target), expected);
+        }
     }
 
     #[test]

@@ -9,6 +9,7 @@ use cluster::meta::MetaState;
 use node_base::http::problem::Problem;
 use node_base::sign_in::{Login, Standing};
 use node_base::util::secrets::{self, Bearer};
+use node_sockets::calls::confirmed_logins::LoginStatus;
 use node_sockets::calls::shards::call_shard;
 use proto::client::limits::TOKEN_BYTES_MAX;
 use proto::log::command::Target;
@@ -87,17 +88,19 @@ pub async fn enrolling_caller_of(app: &Data<App>, token: &str) -> Result<Caller,
 
 /// Checks that the agent's shard still has the login.
 async fn confirm_login(app: &App, Login { agent, token, .. }: Login) -> Result<(), Problem> {
-    let requested_at = Instant::now();
-    if app.hub.confirmed_logins.contains(&token, requested_at) {
-        return Ok(());
-    }
     let shard = app.cluster.router.shard_of(Target::Agent(agent));
-    match call_shard(app, shard, ShardCall::AgentToken { agent, token }).await {
-        ShardReply::Done => {
-            app.hub.confirmed_logins.insert(token, requested_at);
-            Ok(())
+    let ask = || async move {
+        match call_shard(app, shard, ShardCall::AgentToken { agent, token }).await {
+            ShardReply::Done => LoginStatus::Valid,
+            ShardReply::Refused(_) => LoginStatus::Ended,
+            _ => LoginStatus::Unknown,
         }
-        ShardReply::Refused(_) => Err(invalid_token()),
-        _ => Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"))),
+    };
+    match app.hub.confirmed_logins.confirm(token, Instant::now(), ask).await {
+        LoginStatus::Valid => Ok(()),
+        LoginStatus::Ended => Err(invalid_token()),
+        LoginStatus::Unknown => {
+            Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment")))
+        }
     }
 }

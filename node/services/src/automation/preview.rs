@@ -11,7 +11,7 @@ use cluster::node::ClusterNode;
 use cluster::shard::{Shard, now_ms};
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
-use node_sockets::reads::known_customer::ClusterSource;
+use node_sockets::reads::known_customer::{ClusterSource, add_earlier_labels};
 use proto::ids::{SessionId, ShardId, SiteId};
 use serde::{Deserialize, Serialize};
 use tokio::runtime::Handle;
@@ -92,6 +92,9 @@ fn check_shard(
             let context = shard.peek(|state, rows| state.rule_context(rows, session, anchor));
             let Some(mut context) = context.map_err(unreadable)? else { continue };
             context.restart_periods(promoted_ms);
+            if rule.needs_earlier_labels(&context) {
+                Handle::current().block_on(add_earlier_labels(node, site, session, &mut context))?;
+            }
             if let Some(known) = &customer {
                 context.customer = known.clone();
             } else if rule.needs_customer(&context, 0) {

@@ -13,7 +13,7 @@ use node_sockets::calls::agents::SeatRequest;
 use node_sockets::calls::ask::ask_leader;
 use node_sockets::calls::ticket_numbers::{self, Wanted};
 use node_sockets::push::Hub;
-use node_sockets::reads::known_customer::ClusterSource;
+use node_sockets::reads::known_customer::{ClusterSource, add_earlier_labels};
 use node_sockets::site::public_name::public_name;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Target};
@@ -83,6 +83,9 @@ impl Runner {
             context.restart_periods(node.with_meta(MetaState::promoted_ms).ok_or(TryAgain)?.unwrap_or(0));
         }
         let now_ms = self.clock.now_ms();
+        if rules.iter().any(|rule| rule.needs_earlier_labels(&context)) {
+            Box::pin(add_earlier_labels(&node, site, session, &mut context)).await.map_err(|_| TryAgain)?;
+        }
         if rules.iter().any(|rule| rule.needs_customer(&context, now_ms)) {
             let source = ClusterSource(&node);
             Box::pin(channels::customer::add_to(&source, site, session, &mut context)).await.map_err(|_| TryAgain)?;

@@ -1,12 +1,19 @@
 //! Collects the fields that a request changes, for its audit entry. Every `Patch` reports here.
-//! Invariant: no free text is kept. It can be a secret or a customer's data, and an audit entry cannot be erased.
+//! Invariant: no secret and nothing that identifies a customer is kept, because only the erasure of the whole
+//! site removes values from an audit entry.
+//!
+//! | Value | Logged |
+//! |---|---|
+//! | Numbers, booleans, and the fields in `LOGGED` | As they are |
+//! | Other texts, in a site's own log | Masked and shortened, unless the field's name has a word of `WITHHELD` |
+//! | Other lists and objects, such as conditions, filters and headers | Without values |
 
+use super::audited_text::{excerpts, masked};
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 use std::cell::RefCell;
 
-/// The fields whose texts and lists are logged, because they hold identifiers or fixed choices. Numbers and booleans
-/// are always logged. Any other field is logged without its values.
+/// The fields whose texts and lists are logged, because they hold identifiers or fixed choices.
 const LOGGED: [&str; 29] = [
     "again",
     "agent",
@@ -39,19 +46,28 @@ const LOGGED: [&str; 29] = [
     "visibility",
 ];
 /// The objects that are compared field by field. The others can have keys and numbers that a user chose.
-const NESTED: [&str; 4] = ["hours", "sso", "steps", "ticket_limits"];
+const NESTED: [&str; 9] =
+    ["actions", "fields", "greeting", "hours", "label", "setting", "sso", "steps", "ticket_limits"];
+/// A field with one of these words in its name can hold a credential, a visitor's address, or a text from a
+/// conversation, like an `answer` from the review queue.
+const WITHHELD: [&str; 10] =
+    ["answer", "body", "error", "key", "network", "password", "path", "secret", "token", "url"];
 
 tokio::task_local! {
     static CURRENT: RefCell<Changes>;
 }
 
-/// The changed fields, each as `[before, after]`, or as `[]` if its values are not logged.
 #[derive(Debug, Default)]
-pub struct Changes(Map<String, Value>);
+pub struct Changes {
+    /// The changed fields, each as `[before, after]`, or as `[]` if its values are not logged.
+    fields: Map<String, Value>,
+    logs_texts: bool,
+}
 
-/// Runs a request's handler, and returns what it has recorded.
-pub async fn collect<T>(handler: impl Future<Output = T>) -> (T, Changes) {
-    CURRENT.scope(RefCell::default(), async { (handler.await, CURRENT.with(RefCell::take)) }).await
+/// Runs a request's handler, and returns what it has recorded. `logs_texts`: the entry is for a site's own log.
+pub async fn collect<T>(logs_texts: bool, handler: impl Future<Output = T>) -> (T, Changes) {
+    let changes = RefCell::new(Changes { fields: Map::new(), logs_texts });
+    CURRENT.scope(changes, async { (handler.await, CURRENT.with(RefCell::take)) }).await
 }
 
 /// Records how two JSON objects differ. `before` is null for something new. If an update starts again, its last
@@ -62,22 +78,22 @@ pub fn record(before: &impl Serialize, after: &impl Serialize) {
 
 /// Records that a field was set, without its values.
 pub fn record_without_values(field: &str) {
-    let _ = CURRENT.try_with(|changes| changes.borrow_mut().0.insert(field.to_owned(), json!([])));
+    let _ = CURRENT.try_with(|changes| changes.borrow_mut().fields.insert(field.to_owned(), json!([])));
 }
 
 impl Changes {
     /// Appends a space and the changes as JSON, within `bytes_max` in all. The longest values are omitted first.
     pub fn append_to(mut self, target: &str, bytes_max: usize) -> String {
-        while !self.0.is_empty() {
-            let text = format!("{target} {}", json!(self.0));
+        while !self.fields.is_empty() {
+            let text = format!("{target} {}", json!(self.fields));
             if text.len() <= bytes_max {
                 return text;
             }
-            let pairs = self.0.values_mut().filter(|pair| !is_empty(pair));
+            let pairs = self.fields.values_mut().filter(|pair| !is_empty(pair));
             if let Some(longest) = pairs.max_by_key(|pair| pair.to_string().len()) {
                 *longest = json!([]);
-            } else if let Some(last) = self.0.keys().next_back().cloned() {
-                self.0.shift_remove(&last);
+            } else if let Some(last) = self.fields.keys().next_back().cloned() {
+                self.fields.shift_remove(&last);
             }
         }
         target.to_owned()
@@ -87,17 +103,39 @@ impl Changes {
         for name in [after, before].into_iter().filter_map(Value::as_object).flat_map(Map::keys) {
             let field = format!("{prefix}{name}");
             let pair = [&before[name], &after[name]];
-            if NESTED.contains(&field.as_str()) && pair.iter().any(|value| value.is_object()) {
+            if field == "actions" && pair.iter().any(|value| value.is_array()) {
+                self.compare("actions.", &numbered(pair[0]), &numbered(pair[1]));
+            } else if (NESTED.contains(&field.as_str()) || prefix.starts_with("actions."))
+                && pair.iter().any(|value| value.is_object())
+            {
                 self.compare(&format!("{field}."), pair[0], pair[1]);
             } else if pair[0] == pair[1] || pair.into_iter().all(is_empty) {
-                self.0.shift_remove(&field);
+                self.fields.shift_remove(&field);
             } else {
-                let is_plain = |value: &Value| value.is_null() || value.is_boolean() || value.is_number();
-                let is_logged = LOGGED.contains(&field.as_str()) || pair.into_iter().all(is_plain);
-                self.0.insert(field, if is_logged { json!(pair) } else { json!([]) });
+                let values = self.values(&field, pair);
+                self.fields.insert(field, values);
             }
         }
     }
+
+    fn values(&self, field: &str, pair: [&Value; 2]) -> Value {
+        let is_plain = |value: &Value| value.is_null() || value.is_boolean() || value.is_number();
+        let is_listed = LOGGED.contains(&field) || field.starts_with("setting.") || field.contains(".transfer.");
+        if is_listed || pair.into_iter().all(is_plain) {
+            return json!(pair);
+        }
+        let is_text = pair.iter().all(|value| value.is_null() || value.is_string());
+        if !self.logs_texts || !is_text || field.split(['.', '_']).any(|word| WITHHELD.contains(&word)) {
+            return json!([]);
+        }
+        json!(excerpts(pair.map(|value| value.as_str().map(masked))))
+    }
+}
+
+/// A list as an object, with keys from 1.
+fn numbered(list: &Value) -> Value {
+    let items = list.as_array().into_iter().flatten().enumerate();
+    Value::Object(items.map(|(at, item)| ((at + 1).to_string(), item.clone())).collect())
 }
 
 /// Whether a value is null, or an empty text, list or object.
@@ -122,7 +160,7 @@ mod tests {
             patch.take("key");
             patch.apply(Some(&stored)).unwrap();
         };
-        collect(handler).await.1
+        collect(true, handler).await.1
     }
 
     #[actix_web::test]
@@ -131,14 +169,39 @@ mod tests {
         let body = json!({ "days": 90, "on": true, "role": "admin", "team": null, "hours": { "zone": "CET" } });
         let expected =
             json!({ "days": [0, 90], "role": ["agent", "admin"], "team": ["t1", null], "hours.zone": ["UTC", "CET"] });
-        assert_eq!(json!(patched(stored, body).await.0), expected);
+        assert_eq!(json!(patched(stored, body).await.fields), expected);
     }
 
     #[actix_web::test]
-    async fn secrets_and_free_texts_are_recorded_without_values() {
+    async fn secrets_and_conditions_are_recorded_without_values() {
         let stored = json!({ "url": "https://a.example/s3cret" });
         let body = json!({ "url": null, "key": "s3cret", "when": ["mia@home.example"], "config": { "pin": 1234 } });
-        assert_eq!(json!(patched(stored, body).await.0), json!({ "url": [], "key": [], "when": [], "config": [] }));
+        assert_eq!(
+            json!(patched(stored, body).await.fields),
+            json!({ "url": [], "key": [], "when": [], "config": [] })
+        );
+    }
+
+    #[actix_web::test]
+    async fn teams_texts_are_logged_at_any_depth_without_contact_details() {
+        let stored = json!({ "name": "Sales", "greeting": { "en": "Hi" }, "actions": [{ "say": "Bye" }] });
+        let body = json!({
+            "name": "Shop", "greeting": { "en": "Hello" }, "fields": { "signature": "Ann, ann@shop.example" },
+            "actions": [{ "say": "Ciao" }, { "transfer": { "team": "t32191965" } }],
+            "client_secret": "s3cret", "body": "pin=s3cret",
+        });
+        let expected = json!({
+            "name": ["Sales", "Shop"], "greeting.en": ["Hi", "Hello"], "fields.signature": [null, "Ann, ***"],
+            "actions.1.say": ["Bye", "Ciao"], "actions.2.transfer.team": [null, "t32191965"],
+            "client_secret": [], "body": [],
+        });
+        assert_eq!(json!(patched(stored, body).await.fields), expected);
+    }
+
+    #[actix_web::test]
+    async fn operators_log_has_no_texts() {
+        let ((), changes) = collect(false, async { record(&(), &json!({ "location": "/backups" })) }).await;
+        assert_eq!(json!(changes.fields), json!({ "location": [] }));
     }
 
     #[actix_web::test]

@@ -1,6 +1,7 @@
 //! The HTTP building blocks that the site API and the admin API share: route descriptions, guards, CORS, body limits
 //! and idempotency.
 
+mod audited_text;
 pub mod body;
 pub mod body_budget;
 pub mod changes;

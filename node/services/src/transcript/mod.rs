@@ -66,7 +66,7 @@ pub struct Line {
     pub from: String,
     /// The name to show for the author.
     pub name: String,
-    /// The text after the last edit, or null if the message was unsent.
+    /// The text after the last edit, or null if the message was unsent. A question's choices follow it as a list.
     pub text: Option<String>,
     /// The names of the attached files.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -131,7 +131,7 @@ pub fn lines(events: &[Event], with_notes: bool, name: impl Fn(Party) -> String)
         let files: Vec<String> = attachments.iter().map(|file| file.name.clone()).collect();
         // A recalled message has an empty text. Its edits no longer count.
         let text = (!text.is_empty() || !files.is_empty())
-            .then(|| edits.get(&event.seq).map_or(text, |edited| *edited).to_owned());
+            .then(|| with_choices(edits.get(&event.seq).map_or(text, |edited| *edited), &event.body));
         if note && text.is_none() {
             return None;
         }
@@ -156,6 +156,13 @@ pub fn lines(events: &[Event], with_notes: bool, name: impl Fn(Party) -> String)
         })
     };
     events.iter().filter_map(line).collect()
+}
+
+fn with_choices(text: &str, body: &EventBody) -> String {
+    match body.act() {
+        Some((_, Act::Ask { choices, .. })) if !choices.is_empty() => format!("{text}\n\n- {}", choices.join("\n- ")),
+        _ => text.to_owned(),
+    }
 }
 
 /// Returns the first and last seq of a conversation, or `None` if it does not exist. `wanted` counts from 1 within the
@@ -265,6 +272,13 @@ mod tests {
 
     fn name(party: Party) -> String {
         format!("{party:?}")
+    }
+
+    #[test]
+    fn transcript_lists_the_choices_of_a_question() {
+        let ask = Act::Ask { text: "Which one?".into(), choices: vec!["Returns".into(), "Rental".into()] };
+        let lines = lines(&[act(1, ask)], false, name);
+        assert_eq!(lines[0].text.as_deref(), Some("Which one?\n\n- Returns\n- Rental"));
     }
 
     #[test]

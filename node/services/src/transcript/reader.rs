@@ -3,13 +3,13 @@
 use super::Line;
 use super::texts::{self, Texts};
 use crate::app::App;
-use crate::appearance::widget_name;
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use node_sockets::calls::sessions::SessionView;
 use node_sockets::site::business_hours::zone;
+use node_sockets::site::public_name::public_name;
 use node_sockets::site::site_clock::SiteClock;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{Event, Party};
@@ -65,7 +65,7 @@ impl DisplayNames {
             agents.iter().filter_map(|agent| Some((*agent, state.display_name(*agent)?.to_owned()))).collect()
         };
         let agents = node.with_meta(names).unwrap_or_default();
-        DisplayNames { site: widget_name(node, site).await, agents }
+        DisplayNames { site: public_name(node, site).await, agents }
     }
 
     /// Sets the authors' names. Authors without a display name keep their current name.

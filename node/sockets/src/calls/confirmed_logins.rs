@@ -1,5 +1,6 @@
 //! Remembers for a second that an agent's shard has confirmed a login, because each confirmation needs a quorum.
-//! Invariant: once [`forget_everywhere`] has returned, no node uses a confirmation that was requested before the call.
+//! Concurrent requests share one check, so a login costs one check per second however slow the shard is.
+//! Invariant: once [`forget_everywhere`] has returned, no new request uses a check that began before the call.
 
 use super::ask::{ask_within, members};
 use super::client::ClusterClient;
@@ -9,7 +10,9 @@ use parking_lot::Mutex;
 use proto::log::command::TokenHash;
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
+use tokio::sync::OnceCell;
 
 /// How long a confirmation is valid, from the moment when it was requested.
 const LEASE: Duration = Duration::from_secs(1);
@@ -17,35 +20,62 @@ const LEASE: Duration = Duration::from_secs(1);
 const LOGINS_MAX: usize = 10_000;
 
 #[derive(Default)]
-pub struct ConfirmedLogins(Mutex<State>);
+pub struct ConfirmedLogins(Mutex<HashMap<TokenHash, Arc<Check>>>);
 
-#[derive(Default)]
-struct State {
-    requested_at: HashMap<TokenHash, Instant>,
-    forgotten_at: Option<Instant>,
+/// The answer of an agent's shard.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LoginStatus {
+    Valid,
+    Ended,
+    /// The shard has no leader.
+    Unknown,
+}
+
+/// A check that is in progress, or has confirmed its login.
+struct Check {
+    expires_at: Instant,
+    status: OnceCell<LoginStatus>,
 }
 
 impl ConfirmedLogins {
-    pub fn contains(&self, token: &TokenHash, now: Instant) -> bool {
-        self.0.lock().requested_at.get(token).is_some_and(|at| now < *at + LEASE)
+    /// The status of a login, for a request that arrived at `now`. The request shares a check that began within the
+    /// last second, even if its answer comes later. Otherwise, or if that check is cancelled, it runs `ask`.
+    pub async fn confirm<F: Future<Output = LoginStatus>>(
+        &self,
+        token: TokenHash,
+        now: Instant,
+        ask: impl FnOnce() -> F,
+    ) -> LoginStatus {
+        let check = self.join_or_begin(token, now);
+        let status = *check.status.get_or_init(ask).await;
+        if status != LoginStatus::Valid {
+            let mut checks = self.0.lock();
+            if checks.get(&token).is_some_and(|newest| Arc::ptr_eq(newest, &check)) {
+                checks.remove(&token);
+            }
+        }
+        status
     }
 
-    /// Records the positive answer to a check that began at `requested_at`.
-    pub fn insert(&self, token: TokenHash, requested_at: Instant) {
-        let mut state = self.0.lock();
-        if state.requested_at.len() >= LOGINS_MAX {
-            state.requested_at.retain(|_, at| requested_at < *at + LEASE);
-        }
-        if state.requested_at.len() < LOGINS_MAX && state.forgotten_at.is_none_or(|at| at < requested_at) {
-            state.requested_at.insert(token, requested_at);
-        }
+    /// No later request shares a check that has begun so far.
+    pub fn forget(&self) {
+        self.0.lock().clear();
     }
 
-    /// Also discards the answers to checks that are in progress.
-    pub fn forget(&self, now: Instant) {
-        let mut state = self.0.lock();
-        state.requested_at.clear();
-        state.forgotten_at = state.forgotten_at.max(Some(now));
+    /// A check is listed before it is sent, so that [`Self::forget`] also covers those in progress.
+    fn join_or_begin(&self, token: TokenHash, now: Instant) -> Arc<Check> {
+        let mut checks = self.0.lock();
+        if let Some(check) = checks.get(&token).filter(|check| now < check.expires_at) {
+            return check.clone();
+        }
+        if checks.len() >= LOGINS_MAX {
+            checks.retain(|_, check| now < check.expires_at);
+        }
+        let check = Arc::new(Check { expires_at: now + LEASE, status: OnceCell::new() });
+        if checks.len() < LOGINS_MAX {
+            checks.insert(token, check.clone());
+        }
+        check
     }
 }
 
@@ -69,30 +99,85 @@ impl PeerRequest for ForgetLoginsRequest {
 
 #[cfg(test)]
 mod tests {
+    use super::LoginStatus::{Ended, Unknown, Valid};
     use super::*;
+    use futures_util::FutureExt;
+    use futures_util::future::LocalBoxFuture;
+    use std::future::ready;
+    use tokio::sync::oneshot;
 
     const MOMENT: Duration = Duration::from_millis(1);
+    const TOKEN: TokenHash = [1; 32];
+
+    type Request<'a> = LocalBoxFuture<'a, LoginStatus>;
+
+    /// A request to a shard that would answer `status` at once.
+    fn request(logins: &ConfirmedLogins, token: TokenHash, now: Instant, status: LoginStatus) -> Request<'_> {
+        Box::pin(logins.confirm(token, now, move || ready(status)))
+    }
+
+    /// A request whose check waits for the returned sender.
+    fn slow_request(logins: &ConfirmedLogins, now: Instant) -> (Request<'_>, oneshot::Sender<LoginStatus>) {
+        let (shard, answer) = oneshot::channel();
+        let mut request: Request<'_> = Box::pin(logins.confirm(TOKEN, now, move || answer.map(Result::unwrap)));
+        assert_eq!((&mut request).now_or_never(), None);
+        (request, shard)
+    }
 
     #[test]
     fn confirmation_expires_a_second_after_its_request() {
         let logins = ConfirmedLogins::default();
         let asked = Instant::now();
-        logins.insert([1; 32], asked);
-        assert!(logins.contains(&[1; 32], asked + MOMENT * 999));
-        assert!(!logins.contains(&[1; 32], asked + MOMENT * 1_000));
-        assert!(!logins.contains(&[2; 32], asked));
+        assert_eq!(request(&logins, TOKEN, asked, Valid).now_or_never(), Some(Valid));
+        assert_eq!(request(&logins, [2; 32], asked, Ended).now_or_never(), Some(Ended));
+        assert_eq!(request(&logins, TOKEN, asked + MOMENT * 999, Ended).now_or_never(), Some(Valid));
+        assert_eq!(request(&logins, TOKEN, asked + LEASE, Ended).now_or_never(), Some(Ended));
     }
 
     #[test]
-    fn answer_that_was_requested_before_a_logout_is_discarded() {
+    fn concurrent_requests_share_one_check_and_only_a_confirmation_is_kept() {
+        for (status, own, next) in [(Valid, Ended, Valid), (Ended, Unknown, Unknown), (Unknown, Valid, Valid)] {
+            let logins = ConfirmedLogins::default();
+            let asked = Instant::now();
+            let (first, shard) = slow_request(&logins, asked);
+            let mut second = request(&logins, TOKEN, asked + MOMENT, own);
+            assert_eq!((&mut second).now_or_never(), None);
+            shard.send(status).unwrap();
+            assert_eq!([first, second].map(FutureExt::now_or_never), [Some(status); 2]);
+            assert_eq!(request(&logins, TOKEN, asked + MOMENT, own).now_or_never(), Some(next));
+        }
+    }
+
+    #[test]
+    fn check_that_began_before_a_logout_is_neither_shared_nor_kept() {
         let logins = ConfirmedLogins::default();
         let asked = Instant::now();
-        let later = asked + MOMENT * 2;
-        logins.insert([1; 32], asked);
-        logins.forget(asked + MOMENT);
-        logins.insert([2; 32], asked);
-        logins.insert([3; 32], later);
-        assert_eq!([1, 2, 3].map(|byte| logins.contains(&[byte; 32], later)), [false, false, true]);
+        let (first, shard) = slow_request(&logins, asked);
+        logins.forget();
+        assert_eq!(request(&logins, TOKEN, asked, Ended).now_or_never(), Some(Ended));
+        shard.send(Valid).unwrap();
+        assert_eq!(first.now_or_never(), Some(Valid));
+        assert_eq!(request(&logins, TOKEN, asked, Ended).now_or_never(), Some(Ended));
+    }
+
+    /// A logout waits only that long for a node that it cannot reach.
+    #[test]
+    fn check_that_began_a_second_ago_is_not_shared() {
+        let logins = ConfirmedLogins::default();
+        let asked = Instant::now();
+        let _in_progress = slow_request(&logins, asked);
+        assert_eq!(request(&logins, TOKEN, asked + LEASE, Ended).now_or_never(), Some(Ended));
+    }
+
+    #[test]
+    fn waiting_request_takes_over_a_cancelled_check() {
+        let logins = ConfirmedLogins::default();
+        let asked = Instant::now();
+        let (first, _shard) = slow_request(&logins, asked);
+        let mut second = request(&logins, TOKEN, asked, Valid);
+        assert_eq!((&mut second).now_or_never(), None);
+        drop(first);
+        assert_eq!(second.now_or_never(), Some(Valid));
     }
 
     #[test]
@@ -102,11 +187,11 @@ mod tests {
         for number in 0..LOGINS_MAX as u64 {
             let mut token = [0; 32];
             token[..8].copy_from_slice(&number.to_le_bytes());
-            logins.insert(token, asked);
+            assert_eq!(request(&logins, token, asked, Valid).now_or_never(), Some(Valid));
         }
-        for (at, is_kept) in [(asked, false), (asked + LEASE, true)] {
-            logins.insert([9; 32], at);
-            assert_eq!(logins.contains(&[9; 32], at), is_kept);
+        for (at, next) in [(asked, Ended), (asked + LEASE, Valid)] {
+            assert_eq!(request(&logins, TOKEN, at, Valid).now_or_never(), Some(Valid));
+            assert_eq!(request(&logins, TOKEN, at, Ended).now_or_never(), Some(next));
         }
     }
 }

@@ -12,6 +12,7 @@ use proto::ids::{AgentId, SessionId, ShardId, SiteId, TeamId};
 use proto::log::command::{Command, Event, EventBody, Party, Target};
 use proto::model::action::Act;
 use proto::peer::{Refused, SessionState, ShardCall, ShardReply};
+use proto::version::Feature;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -60,13 +61,16 @@ pub async fn transfer(
     if state.site != actor.site {
         return Err(ShardReply::Refused(Refused::NotYours));
     }
+    // Before version 7, a shard can neither hand over a snooze nor queue a snoozed conversation.
+    let may_be_snoozed = state.agent.is_none() && node.has(Feature::DeskDefaults);
+    let snoozed_by = if may_be_snoozed { Box::pin(snoozing_agent(node, session)).await? } else { None };
     if let Recipient::Agent(to) = to
-        && state.agent == Some(to)
+        && state.agent.or(snoozed_by) == Some(to)
     {
         // This is a retry.
         return Ok(());
     }
-    let is_own = actor.agent.is_some() && state.agent == actor.agent;
+    let is_own = actor.agent.is_some() && state.agent.or(snoozed_by) == actor.agent;
     let is_takeover = actor.agent.is_some_and(|me| to == Recipient::Agent(me));
     let is_allowed = is_own || actor.can_manage_all || is_takeover && is_absent(node, state.site, state.agent).await?;
     if !is_allowed {
@@ -93,7 +97,11 @@ pub async fn transfer(
         return Err(ShardReply::Refused(Refused::Changed));
     }
     let seen = seen.min(state.head);
-    if actor.agent == Some(to) {
+    if is_takeover && snoozed_by.is_some() {
+        // Unlike a handover, this ends the snooze: the agent wants to work on the conversation now.
+        return propose_to_session(node, session, Command::Reassign { session, agent: to }).await;
+    }
+    if is_takeover {
         return propose_to_session(node, session, Command::ReassignIfUnchanged { session, agent: to, seen }).await;
     }
     let (site, conversation, part) = (state.site, state.conversation, state.part);
@@ -235,6 +243,12 @@ async fn propose(node: &Arc<ClusterNode>, shard: ShardId, command: Command) -> R
     if is_refusal(&reply) { Err(reply) } else { Ok(()) }
 }
 
+async fn snoozing_agent(node: &Arc<ClusterNode>, session: SessionId) -> Result<Option<AgentId>, ShardReply> {
+    let shard = node.router.shard_of(Target::Session(session));
+    let view: Option<SessionView> = ask_leader(node, shard, &SessionRequest { session }).await;
+    view.map(|view| view.snoozed_until_ms.and(view.last_agent)).ok_or(ShardReply::Unknown)
+}
+
 /// Whether a conversation has an assignee who is away or offline.
 async fn is_absent(node: &Arc<ClusterNode>, site: SiteId, assignee: Option<AgentId>) -> Result<bool, ShardReply> {
     let Some(agent) = assignee else { return Ok(false) };
@@ -255,7 +269,9 @@ async fn can_own_offline(node: &Arc<ClusterNode>, session: SessionId, agent: Age
 }
 
 /// Refuses agents who would not see the conversation because they are offline, and agents who are at capacity.
-async fn check_available(node: &Arc<ClusterNode>, session: SessionId, agent: AgentId) -> Result<(), ShardReply> {
+/// # Errors
+/// The agent is unavailable, or no leader responded.
+pub async fn check_available(node: &Arc<ClusterNode>, session: SessionId, agent: AgentId) -> Result<(), ShardReply> {
     let seat = ask_leader(node, node.router.shard_of(Target::Agent(agent)), &SeatRequest { agent }).await;
     let seat: Seat = seat.ok_or(ShardReply::Unknown)?;
     let is_available = seat.online

@@ -2,7 +2,7 @@
 //! Invariant: the welcome is written before any event of its sessions.
 
 use super::socket::{Socket, Who, error_of};
-use crate::connection::watch;
+use crate::connection::{deferred_tickets, watch};
 use crate::identity::keys::{LoginStatus, login_status};
 use crate::push::Hub;
 use crate::reads::known_customer;
@@ -34,6 +34,8 @@ pub struct HelloRequest {
     pub token: TokenHash,
     /// For each session, the last seq that the client has and whether it watches the session.
     pub resume: HashMap<SessionId, (u64, bool)>,
+    /// Whether the agent's tickets that are not in `resume` are followed only on request.
+    pub defers_tickets: bool,
 }
 
 /// Handles a hello. Runs on the cluster's runtime.
@@ -181,7 +183,12 @@ async fn agent(
     socket.with(|state| state.who = Some(Who::Agent { agent, site }));
     let (_, hold) = hub.labels.hold(&node, site).await;
     socket.with(|state| state.site_list = hold);
-    let own: BTreeSet<SessionId> = state.open.iter().map(|(session, _)| *session).collect();
+    let mut own: BTreeSet<SessionId> = state.open.iter().map(|(session, _)| *session).collect();
+    let deferrable = own.iter().filter(|&session| request.defers_tickets && !request.resume.contains_key(session));
+    let deferrable: BTreeSet<SessionId> = deferrable.copied().collect();
+    let deferred = Box::pin(deferred_tickets::among(&node, site, agent, deferrable)).await;
+    own.retain(|session| !deferred.contains(session));
+    socket.with(|state| state.deferred_tickets = deferred);
     let sessions: BTreeSet<SessionId> = own.iter().chain(request.resume.keys()).copied().collect();
     hub.agent_changed(agent, state);
     let may_watch = watch::can_watch(hub, agent);

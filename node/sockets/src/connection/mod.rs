@@ -2,6 +2,7 @@
 //! Invariant: each event of a session is written to a socket at most once, in order of seq and without gaps.
 
 mod client_view;
+mod deferred_tickets;
 mod delivery;
 pub mod frame_limit;
 pub mod http_connection;

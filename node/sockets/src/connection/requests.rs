@@ -13,7 +13,7 @@ use super::socket::{REQUESTS_MAX, Socket, Who, error_of};
 use crate::calls::ask::ask_leader;
 use crate::calls::sessions::SessionRequest;
 use crate::connection::client_view::{client_event, with_names};
-use crate::connection::{WayIn, watch};
+use crate::connection::{WayIn, deferred_tickets, watch};
 use crate::push::Hub;
 use crate::site::label_names;
 use cluster::router::{ReplyTo, Router};
@@ -84,7 +84,7 @@ fn dispatch(socket: &Arc<Socket>, frame: ClientFrame<'_>, bytes: &[u8], now: Ins
         (state.who, state.hello_received)
     });
     if let Verb::Hello(request) = frame.verb {
-        return handle_hello(socket, id, request, hello_received);
+        return handle_hello(socket, id, request, hello_received, bytes);
     }
     if !hello_received {
         return socket.error(Some(id), ErrorInfo::new(ErrorCode::HelloExpected, "the first frame must be hello"));
@@ -117,7 +117,14 @@ fn dispatch(socket: &Arc<Socket>, frame: ClientFrame<'_>, bytes: &[u8], now: Ins
             forward_to_shard(socket, who, id, request.session, call, |_| Reply::Ok);
         }
         Verb::Close(request) => close(socket, who, id, request),
-        Verb::Ping(request) => pong(socket, Some(id), &request),
+        Verb::Ping(request) => {
+            if let Who::Agent { agent, .. } = who {
+                for head in &request.heads {
+                    socket.hub.follow_deferred(socket, head.session, agent, head.seq);
+                }
+            }
+            pong(socket, Some(id), &request);
+        }
         Verb::Accept(_) | Verb::Decline(_) | Verb::Take(_) | Verb::Seat(_) | Verb::Queue(_) | Verb::Dismiss(_) => {
             agent::dispatch(socket, who, id, &frame.verb);
         }
@@ -165,7 +172,7 @@ fn handoff(socket: &Arc<Socket>, who: Who, id: u64, session: SessionId) {
     });
 }
 
-fn handle_hello(socket: &Arc<Socket>, id: u64, request: Hello<'_>, hello_received: bool) {
+fn handle_hello(socket: &Arc<Socket>, id: u64, request: Hello<'_>, hello_received: bool, frame: &[u8]) {
     if hello_received {
         return socket
             .error(Some(id), ErrorInfo::new(ErrorCode::AlreadyHello, "hello was already sent on this connection"));
@@ -178,9 +185,11 @@ fn handle_hello(socket: &Arc<Socket>, id: u64, request: Hello<'_>, hello_receive
         state.device = request.device.into();
     });
     let resume = request.resume.iter().map(|entry| (entry.session, (entry.seq, entry.watch))).collect();
+    let defers_tickets = matches!(bearer, secrets::Bearer::Agent { .. }) && deferred_tickets::is_requested(frame);
+    let request = HelloRequest { id, bearer, token, resume, defers_tickets };
     let hub = socket.hub.clone();
     let socket = socket.clone();
-    socket.hub.clone().spawn(async move { hello(hub, socket, HelloRequest { id, bearer, token, resume }).await });
+    socket.hub.clone().spawn(async move { hello(hub, socket, request).await });
 }
 
 /// A visitor may access only their own session. The session's leader checks an agent's rights.

@@ -7,7 +7,7 @@ use crate::connection::client_view::{client_event, client_party, with_names};
 use crate::connection::delivery::{FlushResult, Frames, Item, Subscription, WAITING_BYTES_MAX};
 use crate::connection::page_visit::VisitHistory;
 use crate::connection::sent::Sent;
-use crate::push::Hub;
+use crate::push::{AttachQueue, Hub};
 use crate::site::site_lists::Hold;
 use crate::triggers::PageTriggers;
 use cluster::router::{Pending, ReplySink};
@@ -27,6 +27,7 @@ use proto::peer::{Refused, SessionState, ShardReply};
 use proto::testing::failpoints::FailPoint;
 use proto::text::Text;
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, SystemTime};
@@ -73,6 +74,10 @@ pub struct State {
     pub compression: Option<Compression>,
     /// Ascending by session, because an agent may have thousands.
     pub sessions: Vec<Subscription>,
+    /// The agent's tickets that the socket does not follow until a ping names them.
+    pub deferred_tickets: BTreeSet<SessionId>,
+    /// The newly assigned conversations that the socket does not follow yet.
+    pub attach_queue: AttachQueue,
     pub frames: Frames,
     pub close: Option<CloseCode>,
     pub closed: bool,

@@ -105,7 +105,7 @@ impl Hub {
 
     /// Closes the sockets of an agent's logins that have ended.
     pub(super) fn end_logins(self: &Arc<Self>, agent: AgentId, is_revoked: impl Fn(&TokenHash) -> bool) {
-        self.confirmed_logins.forget(Instant::now());
+        self.confirmed_logins.forget();
         for socket in self.agent_sockets(agent) {
             if socket.with(|state| state.login.is_some_and(|login| is_revoked(&login.token))) {
                 self.end_login(&socket);

@@ -4,6 +4,7 @@
 
 mod accounts;
 mod admission;
+mod attach_queue;
 mod hub;
 mod inbox;
 pub(crate) mod inbox_filter;
@@ -18,6 +19,7 @@ mod visitors;
 
 pub use accounts::watch_accounts;
 pub use admission::SocketLimits;
+pub use attach_queue::AttachQueue;
 pub use hub::{Hub, SOCKETS_MAX};
 pub use inbox::OverviewFollower;
 pub use retry::Missed;

@@ -55,25 +55,52 @@ impl Hub {
         socket.with(|state| state.subscription(session).is_some_and(|sub| sub.watching))
     }
 
-    /// Subscribes an agent's socket to every conversation that is open with the agent.
+    /// Subscribes an agent's socket to every conversation that is open with the agent, except for deferred tickets.
     pub fn follow_open(self: &Arc<Self>, socket: &Arc<Socket>, agent: AgentId) {
         // The hello handler attaches the open conversations itself, and calls this function after the welcome.
         if !socket.with(|state| state.welcomed) {
             return;
         }
         let open = self.maps.lock().agents.get(&agent).map(|entry| entry.open.clone()).unwrap_or_default();
-        for session in open {
-            let known = socket.with(|state| state.subscription(session).is_some());
-            if !known {
-                let (hub, socket) = (self.clone(), socket.clone());
-                self.spawn(async move { hub.follow_assigned(&socket, session, agent).await });
+        let missing: Vec<SessionId> = socket.with(|state| {
+            // A ticket that returns to the agent is followed like any new assignment.
+            state.deferred_tickets.retain(|session| open.binary_search(session).is_ok());
+            let wanted = open.iter().copied().filter(|session| !state.deferred_tickets.contains(session));
+            wanted.filter(|session| state.index_of(*session).is_err()).collect()
+        });
+        let Some(router) = self.router() else { return };
+        for session in missing {
+            let shard = router.shard_of(Target::Session(session));
+            if socket.with(|state| state.attach_queue.add(shard, session)) {
+                let hub = self.clone();
+                let socket = socket.clone();
+                self.spawn(async move {
+                    while let Some(next) = socket.with(|state| state.attach_queue.take(shard)) {
+                        hub.follow_assigned(&socket, next, agent, None).await;
+                    }
+                });
             }
         }
     }
 
-    async fn follow_assigned(self: &Arc<Self>, socket: &Arc<Socket>, session: SessionId, agent: AgentId) {
+    /// If the session is a deferred ticket, starts following it after the seq `after`.
+    pub fn follow_deferred(self: &Arc<Self>, socket: &Arc<Socket>, session: SessionId, agent: AgentId, after: u64) {
+        if socket.with(|state| state.welcomed && state.deferred_tickets.remove(&session)) {
+            let hub = self.clone();
+            let socket = socket.clone();
+            self.spawn(async move { hub.follow_assigned(&socket, session, agent, Some(after)).await });
+        }
+    }
+
+    async fn follow_assigned(
+        self: &Arc<Self>,
+        socket: &Arc<Socket>,
+        session: SessionId,
+        agent: AgentId,
+        after: Option<u64>,
+    ) {
         loop {
-            match self.attach_session(socket, session, None, None, false).await {
+            match self.attach_session(socket, session, None, after, false).await {
                 Ok(found) if found.agent == Some(agent) => return self.start_delivery(socket, session),
                 // The agent started watching it meanwhile, so keep the subscription regardless of the assignee.
                 Ok(_) if self.is_watched(socket, session) => return self.start_delivery(socket, session),

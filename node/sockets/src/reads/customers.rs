@@ -16,6 +16,8 @@ use utoipa::ToSchema;
 
 /// The visitor attributes that every site has.
 pub const DETAILS: [&str; 3] = ["name", "email", "phone"];
+/// How many customers are read while a shard's state is locked.
+pub const BATCH_MAX: usize = 32;
 /// How many sessions per shard a search by prefix reads. IDs are hashes, so this is enough for eight million.
 const PREFIX_SCAN_MAX: usize = 256;
 
@@ -93,6 +95,40 @@ pub struct CustomerRequest {
 impl PeerRequest for CustomerRequest {
     const NAME: &str = "customer";
     type Response = (Customer, Option<SessionId>);
+}
+
+/// Requests up to [`BATCH_MAX`] customers of one shard, each with the session that they were merged into. Version 7.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct CustomerBatchRequest {
+    pub site: SiteId,
+    pub sessions: Vec<SessionId>,
+}
+
+impl PeerRequest for CustomerBatchRequest {
+    const NAME: &str = "customer_batch";
+    type Response = Vec<(Customer, Option<SessionId>)>;
+}
+
+/// Like [`inspect`], with one confirmation of leadership for all sessions. Those that do not exist are left out.
+/// # Errors
+/// This node does not lead the shard.
+pub async fn inspect_batch(
+    node: &ClusterNode,
+    request: CustomerBatchRequest,
+) -> Result<Vec<(Customer, Option<SessionId>)>, Problem> {
+    let Some(&first) = request.sessions.first() else { return Ok(Vec::new()) };
+    let shard = local_shard(node, Target::Session(first), "session")?;
+    let read = read_as_leader(&shard, "session", |state, rows| {
+        let mut found = Vec::new();
+        for &session in request.sessions.iter().take(BATCH_MAX) {
+            if let Some(customer) = state.customer(rows, request.site, session)? {
+                let merged_into = customer.merged_into;
+                found.push((Customer::of(session, customer), merged_into));
+            }
+        }
+        Ok(found)
+    });
+    read.await
 }
 
 /// Asks which of these sessions match the words of a search.

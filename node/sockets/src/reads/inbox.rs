@@ -104,6 +104,12 @@ pub struct InboxRequest {
     /// Keeps only the conversations that wait for the customer.
     #[serde(default)]
     pub waiting_for_customer: bool,
+    /// Omits closed conversations that are spam, merged or side conversations.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub only_resolved: bool,
+    /// Also counts the unread conversations of the whole list. It ignores `sla`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub count_unread: bool,
     pub sort: Sort,
     pub after: Option<Place>,
     pub limit: usize,
@@ -126,6 +132,8 @@ impl InboxRequest {
             who: Vec::new(),
             sla: None,
             waiting_for_customer: false,
+            only_resolved: false,
+            count_unread: false,
             sort,
             after: None,
             limit,
@@ -174,6 +182,9 @@ pub struct PartialInboxPage<Line = InboxLine> {
     pub next: Option<Place>,
     /// The number of conversations in the whole list that are not closed.
     pub open: u64,
+    /// The number of unread conversations in the whole list. `None` unless it was requested and the node can count them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unread: Option<u64>,
 }
 
 /// The number of conversations of an agent and a team in one state.
@@ -252,7 +263,28 @@ pub(super) fn peek<T>(
 /// Rows cannot be read.
 pub fn local_list(node: &ClusterNode, request: &InboxRequest) -> Result<PartialInboxPage, Problem> {
     let (open, closed) = request.filters();
-    read_list(node, request, &[open, closed], line)
+    let unread =
+        request.count_unread.then(|| open.as_ref().map_or(Ok(0), |open| count_unread(node, open))).transpose()?;
+    let page = read_list(node, request, &[open, closed], |shard, session| {
+        let Some(line) = line(shard, session)? else { return Ok(None) };
+        let is_checked = request.only_resolved && line.state == Standing::Closed;
+        let is_listed = !is_checked || peek(shard, |state, rows| state.counts_as_resolved(rows, session))?;
+        Ok(is_listed.then_some(line))
+    })?;
+    Ok(PartialInboxPage { unread, ..page })
+}
+
+fn count_unread(node: &ClusterNode, filter: &InboxFilter) -> Result<u64, Problem> {
+    let mut count = 0;
+    for shard in node.router.led() {
+        let (reader, rows) = shard.detach(|state| state.inbox_reader(filter.site));
+        let (stored, changed) = reader.stored_unread(&rows, filter).map_err(|error| unreadable(&shard, &error))?;
+        count += stored;
+        for session in changed {
+            count += u64::from(line(&shard, session)?.is_some_and(|line| line.unread > 0));
+        }
+    }
+    Ok(count)
 }
 
 /// The part of the customer list that is in the shards led by this node.
@@ -280,7 +312,7 @@ fn read_list<Line>(
         Sort::Wait => InboxOrder::Wait,
         Sort::Due => InboxOrder::Due,
     };
-    let mut found = PartialInboxPage { shards: Vec::new(), lines: Vec::new(), next: None, open: 0 };
+    let mut found = PartialInboxPage { shards: Vec::new(), lines: Vec::new(), next: None, open: 0, unread: None };
     let mut places = Vec::new();
     for shard in node.router.led() {
         let (reader, rows) = shard.detach(|state| state.inbox_reader(request.site));

@@ -3,15 +3,18 @@
 use crate::calls::ask::ask_leader;
 use crate::calls::shards::{done, local_shard, read_as_leader, unreadable};
 use channels::customer::{self, CustomerSource, Error};
+use chat::RuleContext;
 use cluster::node::ClusterNode;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
-use proto::ids::{SessionId, SiteId};
+use proto::ids::{SessionId, ShardId, SiteId};
 use proto::log::command::Target;
 use proto::model::connector::ConnectorKind;
 use proto::model::customer::SessionDetails;
 use proto::peer::{ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The cluster as a source of customers. Use it only on the cluster's runtime.
@@ -99,6 +102,61 @@ pub async fn local_details(
 ) -> Result<Option<SessionDetails>, Problem> {
     let shard = local_shard(node, Target::Session(session), "session")?;
     read_as_leader(&shard, "session", |state, rows| state.session_details(rows, site, session)).await
+}
+
+/// Lets rules see the labels of the customer's earlier conversations, which are kept from version 7.
+/// # Errors
+/// A shard has no leader. The rules must be tried again.
+pub async fn add_earlier_labels(
+    node: &ClusterNode,
+    site: SiteId,
+    session: SessionId,
+    context: &mut RuleContext,
+) -> Result<(), Error> {
+    if !node.has(Feature::PastConversations) {
+        return Ok(());
+    }
+    let others = Box::pin(customer::other_sessions(&ClusterSource(node), site, session, &context.sender)).await?;
+    let own = read_labels(node, site, vec![session]).await?;
+    let mut all = read_labels(node, site, others.sessions).await?;
+    all.extend(own.iter().cloned());
+    context.disclosed_labels = if others.is_disclosed { all.clone() } else { own };
+    context.earlier_labels = all;
+    Ok(())
+}
+
+async fn read_labels(node: &ClusterNode, site: SiteId, sessions: Vec<SessionId>) -> Result<BTreeSet<String>, Error> {
+    let mut by_shard: BTreeMap<ShardId, Vec<SessionId>> = BTreeMap::new();
+    for session in sessions {
+        by_shard.entry(node.router.shard_of(Target::Session(session))).or_default().push(session);
+    }
+    let mut labels = BTreeSet::new();
+    for (shard, sessions) in by_shard {
+        let request = SessionLabelsRequest { site, sessions };
+        labels.extend(Box::pin(ask_leader(node, shard, &request)).await.ok_or_else(unavailable)?);
+    }
+    Ok(labels)
+}
+
+/// Requests the labels of all conversations of these sessions, which are in one shard.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct SessionLabelsRequest {
+    pub site: SiteId,
+    pub sessions: Vec<SessionId>,
+}
+
+impl PeerRequest for SessionLabelsRequest {
+    const NAME: &str = "session_labels";
+    type Response = BTreeSet<String>;
+}
+
+/// # Errors
+/// This node does not lead the sessions' shard.
+pub fn local_labels(node: &ClusterNode, request: &SessionLabelsRequest) -> Result<BTreeSet<String>, Problem> {
+    let Some(first) = request.sessions.first() else { return Ok(BTreeSet::new()) };
+    let shard = local_shard(node, Target::Session(*first), "session")?;
+    let labels = shard.peek(|state, rows| state.labels_of(rows, request.site, &request.sessions));
+    labels.map_err(|error| unreadable(&shard, &error))
 }
 
 /// Requests the facts that a site's routes test.

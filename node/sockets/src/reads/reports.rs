@@ -74,7 +74,13 @@ pub async fn drilldown(node: &ClusterNode, request: DrilldownRequest) -> Result<
     let page = read.await.map_err(|_| not_leader())?.map_err(|error| unreadable(&shard, &error))?;
     let lines =
         page.counts.into_iter().map(|(at, count)| (Place(at), Counted { session: at.session, at_ms: !at.ms, count }));
-    Ok(PartialInboxPage { shards: vec![shard.id], lines: lines.collect(), next: page.next.map(Place), open: 0 })
+    Ok(PartialInboxPage {
+        shards: vec![shard.id],
+        lines: lines.collect(),
+        next: page.next.map(Place),
+        open: 0,
+        unread: None,
+    })
 }
 
 /// Asks the shard of these sessions which counts belong to erased conversations. The shard that has a count may not

@@ -182,7 +182,8 @@ pub async fn speak(socket: &Arc<Socket>, name: &str) -> Result<(), NotFired> {
 
 /// `None`: the site's name cannot be read now.
 async fn render_text(node: &ClusterNode, site: SiteId, rule: &Rule, view: &SessionView) -> Option<String> {
-    let site_name = if rule.text.contains("site") { Some(Box::pin(public_name(node, site)).await?) } else { None };
+    let has_site = variables::names(&rule.text).any(|name| name == "site");
+    let site_name = if has_site { Some(Box::pin(public_name(node, site)).await?) } else { None };
     let value = |name: &str| match name {
         "site" => site_name.clone(),
         "agent.name" => rule.speaks_as.clone(),

@@ -35,6 +35,6 @@ messages! {
     SlaClock => inbox::Sla { target, warn_ms, due_ms }
     InboxLine => inbox::Line {
         session, visitor, state, conversation, agent, team, labels, channel, name, email, identified, text, by, author,
-        at_ms, waits_since_ms, unread, score, comment, snoozed_until_ms, sla, left_ms
+        at_ms, waits_since_ms, unread, score, comment, snoozed_until_ms, sla, left_ms, message_ms
     }
 }

@@ -18,7 +18,10 @@ async fn mailbox_imports_its_backlog_and_reads_sent_and_junk() -> anyhow::Result
     imap.add("INBOX", DAY * 3, question.clone())?;
     imap.add("INBOX", DAY * 3, email("bea@example.org", 2, "Where is my invoice?"))?;
     imap.add("Sent", DAY * 2, answer("bea@example.org", 2, "Here it is."))?;
-    imap.state().folders.insert("Junk".to_owned(), Vec::new());
+    // The import counts and stores none of these.
+    for (number, folder) in [(11, "Junk"), (12, "Spam"), (13, "Trash")] {
+        imap.add(folder, DAY * 2, email("eve@example.org", number, "Thrown away"))?;
+    }
     let fields = json!({
         "address": MAILBOX, "imap_server": imap.address.to_string(), "password": "sesame",
     });
@@ -48,9 +51,11 @@ async fn mailbox_imports_its_backlog_and_reads_sent_and_junk() -> anyhow::Result
     wait::until("the answer joins its thread", EMAIL_TIMEOUT, has_echo).await?;
     let is_listed = async || {
         let list = mail.call_ok("GET", "/v1/filtered-emails", None).await.ok()?;
-        (list["emails"][0]["code"] == "junk").then_some(())
+        (list["emails"][0]["code"] == "junk").then_some(list)
     };
-    wait::until("the junk is listed", EMAIL_TIMEOUT, is_listed).await?;
+    let filtered = wait::until("the junk is listed", EMAIL_TIMEOUT, is_listed).await?;
+    let inbox = mail.call_ok("GET", "/v1/inbox", None).await?;
+    ensure!(filtered["emails"][1].is_null() && inbox["lines"][1].is_null(), "{filtered} {inbox}");
     first_email(&mail.server).await?;
     let is_copied =
         async || imap.state().folders["Sent"].iter().any(|(_, raw)| raw.contains("It has left.")).then_some(());

@@ -1,7 +1,7 @@
 //! Makes a chat's unread replies follow a changed address, and keeps the chat's copy of its unsubscription.
 //! Invariant: a change only marks the emails. Sealing chooses their recipient, so order and repetition do not matter.
 
-use super::QUEUED_AGE_MS_MAX;
+use super::{QUEUED_AGE_MS_MAX, UnreadReply};
 use crate::apply::{Shard, Work};
 use crate::directory::identifier_hash;
 use crate::outcome::ApplyError;
@@ -116,6 +116,16 @@ impl Shard {
         address: u128,
         is_unsubscribed: bool,
     ) -> Result<(), ApplyError> {
+        let upgraded_ms = self.work.email_queues.upgraded_ms();
+        let last_email = |one: &Session| (one.site, one.last_visitor_email(rows, upgraded_ms));
+        if is_unsubscribed
+            && let Some((site, seq)) = self.with_session(rows, id, last_email)?
+            && let Some(seq) = seq?
+        {
+            let mut queue = self.work.email_queue(site, id);
+            queue.unsubscribed_after = seq;
+            self.work.put_email_queue(id, queue);
+        }
         let own = |one: &Session| identifier_hash(one.site, IdentifierKind::Email, &one.own_recipient()?.text);
         let mut settings = self.emails.settings(rows, id)?;
         if settings.preferences.unsubscribed != is_unsubscribed
@@ -137,16 +147,27 @@ impl Session {
         may_use_linked(&self.claims(), self.is_anonymous())
     }
 
+    /// The unread replies that a new address gets. They begin with the team's first one since this time.
+    pub(super) fn replies_for_new_address(
+        &self,
+        rows: &dyn Rows,
+        work: &Work,
+        since_ms: u64,
+    ) -> Result<Vec<UnreadReply>, ApplyError> {
+        if !self.is_served(work) || !self.may_have_address(work) {
+            return Ok(Vec::new());
+        }
+        let since_ms = since_ms.max(work.clock_ms.saturating_sub(REPLY_AGE_MS_MAX));
+        let replies = self.find_unread(rows, 0)?.replies.into_iter();
+        Ok(replies.skip_while(|reply| !reply.is_by_team || reply.ts_ms < since_ms).collect())
+    }
+
     /// Queues the agents' unread replies since this time, and has every email about replies sealed again.
     fn requeue_replies(&self, rows: &dyn Rows, work: &mut Work, since_ms: u64) -> Result<(), ApplyError> {
-        if self.is_served(work) && self.may_have_address(work) {
-            let since_ms = since_ms.max(work.clock_ms.saturating_sub(REPLY_AGE_MS_MAX));
-            let replies = self.find_unread(rows, 0)?.replies;
-            let oldest = replies.iter().find(|reply| reply.is_by_agent && reply.ts_ms >= since_ms);
-            if let Some((oldest, newest)) = oldest.zip(replies.last()) {
-                let queued_ms = oldest.ts_ms.max(work.clock_ms.saturating_sub(QUEUED_AGE_MS_MAX));
-                self.add_waiting(work, Purpose::Missed, (oldest.seq, newest.seq), queued_ms);
-            }
+        let replies = self.replies_for_new_address(rows, work, since_ms)?;
+        if let Some((oldest, newest)) = replies.first().zip(replies.last()) {
+            let queued_ms = oldest.ts_ms.max(work.clock_ms.saturating_sub(QUEUED_AGE_MS_MAX));
+            self.add_waiting(work, Purpose::Missed, (oldest.seq, newest.seq), queued_ms);
         }
         work.change_emails(self.id, |emails| {
             for email in emails.iter_mut().filter(|email| email.is_about_replies()) {

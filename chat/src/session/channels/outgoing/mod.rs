@@ -14,12 +14,12 @@ use crate::apply::{Shard, Work};
 use crate::limits::{EMAIL_ERROR_BYTES_MAX, OUTGOING_EMAILS_PER_SITE_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::Session;
-use crate::session::automatic::Withheld;
+use crate::session::automatic::{Withheld, is_from_api_key};
 use crate::session::identity::merge::EMAIL;
 use crate::state::rows::Rows;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Event, EventBody, Party};
-use proto::model::channel::{Delivery, DeliveryState, FailureReason};
+use proto::model::channel::{DEVICE_EMAIL, Delivery, DeliveryState, FailureReason};
 use proto::model::outbox::{OutboxChange, Outgoing, Purpose, State};
 use proto::version::Feature;
 use std::collections::BTreeMap;
@@ -33,7 +33,8 @@ const QUEUED_AGE_MS_MAX: u64 = 86_400_000;
 struct UnreadReply {
     seq: u64,
     ts_ms: u64,
-    is_by_agent: bool,
+    /// False for a bot's reply.
+    is_by_team: bool,
     /// Its states, newest first.
     deliveries: Vec<Delivery>,
 }
@@ -56,7 +57,7 @@ impl Session {
 
     pub(crate) fn queue_event(&self, work: &mut Work, event: &Event) {
         let offline_seq = match (&event.body, event.body.message_author()) {
-            (_, Some(Party::Agent(_) | Party::Bot(_))) if self.link.get().is_none() && self.may_have_address(work) => {
+            (body, _) if is_emailed_reply(body) && self.link.get().is_none() && self.may_have_address(work) => {
                 return self.add_waiting(work, Purpose::Missed, (event.seq, event.seq), event.ts_ms);
             }
             (_, Some(Party::Visitor)) => {
@@ -133,14 +134,27 @@ impl Session {
             }
             if let EventBody::Delivery(delivery) = &event.body {
                 deliveries.entry(delivery.of).or_default().push(Delivery::clone(delivery));
-            } else if matches!(author, Some(Party::Agent(_) | Party::Bot(_))) {
-                let is_by_agent = matches!(author, Some(Party::Agent(_)));
+            } else if is_emailed_reply(&event.body) {
+                let is_by_team = !matches!(author, Some(Party::Bot(_)));
                 let deliveries = deliveries.remove(&seq).unwrap_or_default();
-                unread.replies.push(UnreadReply { seq, ts_ms: event.ts_ms, is_by_agent, deliveries });
+                unread.replies.push(UnreadReply { seq, ts_ms: event.ts_ms, is_by_team, deliveries });
             }
         }
         unread.replies.reverse();
         Ok(unread)
+    }
+
+    /// The seq of the visitor's newest message, if it is an email. One from before the upgrade does not count, because
+    /// format 6 did not record whether an unsubscription followed it.
+    fn last_visitor_email(&self, rows: &dyn Rows, upgraded_ms: u64) -> Result<Option<u64>, ApplyError> {
+        for seq in (self.first_recent_seq()..=self.log.head()).rev() {
+            let Some(event) = self.log.find(rows, self.id, seq)? else { break };
+            if event.body.message_author() == Some(Party::Visitor) {
+                let is_email = matches!(event.body.sent_by(), Some((_, DEVICE_EMAIL, _)));
+                return Ok((is_email && event.ts_ms >= upgraded_ms).then_some(seq));
+            }
+        }
+        Ok(None)
     }
 
     /// Appends this state to each of the email's unread replies that has another one.
@@ -165,6 +179,15 @@ impl Session {
             }
         }
         Ok(())
+    }
+}
+
+/// Whether this message is emailed to a visitor who misses it. The texts of rules and plug-ins are not.
+fn is_emailed_reply(body: &EventBody) -> bool {
+    match body.message_author() {
+        Some(Party::Agent(_) | Party::Bot(_)) => true,
+        Some(Party::System) => is_from_api_key(body),
+        Some(Party::Visitor) | None => false,
     }
 }
 

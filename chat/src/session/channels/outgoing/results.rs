@@ -77,6 +77,12 @@ impl Shard {
                 let tries = tries.saturating_add(1);
                 work.put_outgoing(site, id, Outgoing { due_ms, lease_ms: 0, failing_since_ms, tries, reason, ..email });
             }
+            Outcome::AccountRefused { detail, due_ms } => {
+                let reason = sanitize_reason(detail);
+                let tries = tries.saturating_add(1);
+                work.put_outgoing(site, id, Outgoing { due_ms, lease_ms: 0, tries, reason, ..email });
+                work.renew_blocked_emails(id);
+            }
             Outcome::Failed { reason, detail } => {
                 let email = failed(email, detail, work.clock_ms);
                 guard.change().on_email_failed(rows, work, &mut self.timers, email, reason)?;

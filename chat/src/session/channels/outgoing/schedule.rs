@@ -29,6 +29,8 @@ pub struct OutgoingWork {
     pub may_use_linked: bool,
     /// Whether the session knows that the recipient has unsubscribed. The directory's answer takes precedence.
     pub is_unsubscribed: bool,
+    /// Whether it answers the visitor's own email, so that an unsubscription from before that email does not stop it.
+    pub answers_email: bool,
     has_unread: bool,
     has_key: bool,
     /// Whether all its replies are from before the upgrade.
@@ -101,7 +103,7 @@ impl OutgoingWork {
         let is_new = self.email.tries == 0 && self.email.sealed_ms > 0;
         match () {
             () if !self.email.is_about_replies() => None,
-            () if stored.unwrap_or(self.is_unsubscribed) => Some(FailureReason::Unsubscribed),
+            () if !self.answers_email && stored.unwrap_or(self.is_unsubscribed) => Some(FailureReason::Unsubscribed),
             () => (!can_send && is_new).then_some(FailureReason::AccountOff),
         }
     }
@@ -162,6 +164,7 @@ impl Shard {
             email: email.clone(),
             may_use_linked: false,
             is_unsubscribed: false,
+            answers_email: false,
             has_unread: false,
             is_backlog: false,
             has_key: preferences.key.is_some(),
@@ -178,6 +181,10 @@ impl Shard {
                 work.may_use_linked = may_use_linked;
                 work.is_unsubscribed = preferences.unsubscribed && own.is_some_and(|own| own.is_address(&email.to));
             }
+            let last_email = |one: &Session| one.last_visitor_email(rows, queues.upgraded_ms());
+            let asked = self.with_session(rows, id, last_email)?.transpose()?.flatten();
+            work.answers_email =
+                email.purpose == Purpose::Missed && asked.is_some_and(|seq| seq > queue.unsubscribed_after);
         }
         Ok(Some(work))
     }

@@ -36,7 +36,7 @@ impl Shard {
         &mut self,
         rows: &dyn Rows,
         id: SessionId,
-        email: Outgoing,
+        mut email: Outgoing,
         linked: &[Claim],
         since_ms: u64,
     ) -> Result<(), ApplyError> {
@@ -55,6 +55,12 @@ impl Shard {
         let mut is_retried = false;
         match recipient(&guard.claims(), guard.is_anonymous(), linked) {
             Some(to) if !is_addressed_to(&email, &to) => {
+                // The leader can read a linked address before its `Recheck` arrives. That would be too late for the
+                // earlier replies, because an address gets only those after the last one that it has.
+                if linked.contains(&to) {
+                    let replies = guard.replies_for_new_address(rows, work, work.email_queues.upgraded_ms())?;
+                    email.seqs.0 = replies.iter().map(|reply| reply.seq).fold(email.seqs.0, u64::min);
+                }
                 is_retried = guard.change().seal_replies(rows, work, &email, &to, since_ms)?;
             }
             None if email.state != State::Failed => work.remove_outgoing(id, number),

@@ -24,6 +24,8 @@ pub(crate) struct EmailQueueRow {
     /// Whether a chat without an address may use that of the customer that staff have linked it to.
     pub is_linked: bool,
     pub emails: Vec<Outgoing>,
+    /// The seq of the visitor's newest email, if they have unsubscribed after it, or else 0.
+    pub unsubscribed_after: u64,
 }
 
 /// What the queues of a shard share. Added in version 7.
@@ -149,7 +151,7 @@ impl EmailQueues {
 impl Work {
     /// Returns a copy of the session's queue, which [`Work::put_email_queue`] stores again.
     pub(crate) fn email_queue(&self, site: SiteId, session: SessionId) -> EmailQueueRow {
-        let empty = EmailQueueRow { site, is_linked: false, emails: Vec::new() };
+        let empty = EmailQueueRow { site, is_linked: false, emails: Vec::new(), unsubscribed_after: 0 };
         self.email_queues.get(session).cloned().unwrap_or(empty)
     }
 
@@ -160,7 +162,8 @@ impl Work {
         {
             queue.emails.remove(at);
         }
-        self.replace_email_queue(session, (queue.is_linked || !queue.emails.is_empty()).then_some(queue));
+        let is_needed = queue.is_linked || !queue.emails.is_empty() || queue.unsubscribed_after > 0;
+        self.replace_email_queue(session, is_needed.then_some(queue));
     }
 
     /// Changes the emails of a session that has a queue.

@@ -110,7 +110,7 @@ impl Inbox {
         Ok(all)
     }
 
-    /// The headers of those of these emails that still exist.
+    /// The headers of those of these emails that still exist. Some mail programs only flag an email when it is deleted.
     pub async fn headers(&mut self, uids: &[u32]) -> Result<Vec<Header>, ImapError> {
         let mut all: BTreeMap<u32, Header> = BTreeMap::new();
         if uids.is_empty() {
@@ -121,17 +121,19 @@ impl Inbox {
         let add = |response: Response<'_>| {
             let Response::Fetch(_, attributes) = response else { return };
             let mut header = Header { uid: 0, raw: Vec::new(), is_answered: false };
+            let mut is_deleted = false;
             for attribute in attributes {
                 match attribute {
                     AttributeValue::Uid(uid) => header.uid = uid,
                     AttributeValue::Flags(flags) => {
                         header.is_answered = flags.iter().any(|flag| flag.eq_ignore_ascii_case("\\Answered"));
+                        is_deleted = flags.iter().any(|flag| flag.eq_ignore_ascii_case("\\Deleted"));
                     }
                     AttributeValue::BodySection { data: Some(data), .. } => header.raw = data.into_owned(),
                     _ => {}
                 }
             }
-            if uids.contains(&header.uid) && !header.raw.is_empty() {
+            if uids.contains(&header.uid) && !header.raw.is_empty() && !is_deleted {
                 all.insert(header.uid, header);
             }
         };
@@ -204,5 +206,11 @@ mod tests {
         let responses = "* 1 FETCH (UID 7 FLAGS (\\Seen \\Answered) BODY[HEADER] {8}\r\nA: b\r\n\r\n)\r\na1 OK\r\n";
         let headers = inbox(responses).headers(&[7, 8]).await.unwrap();
         assert_eq!((headers.len(), headers[0].uid, headers[0].is_answered), (1, 7, true));
+    }
+
+    #[tokio::test]
+    async fn email_that_is_flagged_as_deleted_has_no_header() {
+        let responses = "* 1 FETCH (UID 7 FLAGS (\\Seen \\Deleted) BODY[HEADER] {8}\r\nA: b\r\n\r\n)\r\na1 OK\r\n";
+        assert!(inbox(responses).headers(&[7]).await.unwrap().is_empty());
     }
 }

@@ -8,9 +8,9 @@ mod missed;
 
 pub(super) use in_flight::InFlight;
 
+use super::chat_page;
 use super::chat_reader::{ChatReader, has_no_recipient};
 use super::compose::{self, Site};
-use super::encrypted;
 use super::transport::Transport;
 use actix_web::web::Data;
 use channels::gate::{self, Permit, Recipient};
@@ -386,7 +386,7 @@ impl EmailWorker {
         let Some(mut facts) = Box::pin(reader.context(email, view, key)).await else {
             return record(failed(email, "the conversation cannot be read now".to_owned(), self.clock.now_ms()));
         };
-        facts.encrypted = encrypted::chat_of(&self.node, view, &rules.base_url).await;
+        facts.chat = chat_page::of(&self.node, view, &rules.base_url).await;
         let names = DisplayNames::read(&self.node, email.site, DisplayNames::authors(&facts.events)).await;
         let site = Site { id: email.site, name, rules, clock: &clock, names: &names, replies_to };
         let may_confirm = email.kind == EmailKind::Missed;

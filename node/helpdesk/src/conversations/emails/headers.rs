@@ -2,7 +2,7 @@
 
 use super::audience::{self, EmailAudience, ThreadPeople};
 use actix_web::web::{Data, Json, Path, Query, ReqData};
-use channels::email::Mailbox;
+use channels::email::{Mailbox, forwarded_from};
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_channels::accounts;
@@ -92,6 +92,13 @@ pub struct EmailHeadersView {
     /// default. Always false in an export.
     #[schema(required = false)]
     is_from_teammate: bool,
+    /// The customer, if this email forwards one of theirs. A reply to them quotes only that. Always null in an export.
+    #[schema(required = false)]
+    forwarded_from: Option<String>,
+    /// For a failed email: the customer's addresses that it had before the address or the customer was changed, oldest
+    /// first. A resend goes to the current one. Always empty in an export.
+    #[schema(required = false)]
+    former_addresses: Vec<String>,
     /// Whether DMARC confirms `author`.
     verified: bool,
     verification: EmailVerification,
@@ -141,53 +148,66 @@ pub async fn list(
     let site = caller.site;
     let session = read_site_session(&app, site, &path.session).await?.session;
     let events = read_history(&app, site, session, query.before.map_or(Page::Latest, Page::Before)).await?;
-    let state = email_state(&app, site, session).await?;
+    Ok(Json(Box::pin(of_page(&app, &caller, session, &events)).await?))
+}
+
+/// The emails among a page of events, and their thread. The session must belong to the caller's site.
+pub(crate) async fn of_page(
+    app: &Data<App>,
+    caller: &Caller,
+    session: SessionId,
+    events: &[Event],
+) -> Result<ConversationEmails, Problem> {
+    let site = caller.site;
+    let state = email_state(app, site, session).await?;
     let thread = state.as_ref().and_then(|state| state.thread.as_ref());
     let filtered = thread.and_then(|thread| thread.filtered.as_ref());
     let has_original = filtered.is_some_and(|filtered| filtered.allows_download && !filtered.original.is_empty());
     let sender = match thread.and_then(|thread| thread.parent) {
-        Some(parent) => email_state(&app, site, parent).await?,
+        Some(parent) => email_state(app, site, parent).await?,
         None => state.clone(),
     };
     let always_allowed = sender.is_some_and(|sender| sender.is_always_allowed);
-    let account = state.as_ref().and_then(|state| accounts::find(&app, site, &state.account));
-    let mut emails = emails_among(&app, site, session, &events, has_original).await?;
+    let account = state.as_ref().and_then(|state| accounts::find(app, site, &state.account));
+    let mut emails = emails_among(app, site, session, events, has_original).await?;
     if let Some((account, state)) = account.as_ref().zip(state.as_ref()) {
         let is_listed = |of: u64| emails.iter().any(|email| email.of == Some(of));
         let last_reply = events.iter().rev().find_map(|event| match &event.body {
             EventBody::Headers(email) if email.from != Party::Visitor && is_listed(email.of) => Some(&email.headers),
             _ => None,
         });
-        for event in &events {
+        for event in events {
             if let EventBody::Headers(headers) = &event.body
                 && let Some(email) = emails.iter_mut().find(|email| email.of == Some(headers.of))
             {
                 email.reply =
-                    Box::pin(audience::of_email(&app, account, state, headers, event.ts_ms, last_reply)).await?;
+                    Box::pin(audience::of_email(app, account, state, headers, event.ts_ms, last_reply)).await?;
                 email.is_from_teammate =
                     headers.from == Party::Visitor && state.open.is_from_teammate(&headers.headers);
+                email.forwarded_from = forwarded_from(account, headers, events).filter(|one| *one == state.contact);
+                email.former_addresses = state.open.former_addresses_of(headers.of);
             }
         }
     }
     let mut people = ThreadPeople::default();
     if let Some(state) = &state {
-        people = Box::pin(ThreadPeople::read(&app, session, state)).await;
+        people = Box::pin(ThreadPeople::read(app, session, state)).await;
         for email in &mut emails {
             email.is_new_author = email.of.is_some_and(|seq| state.open.is_new_at(&email.author, seq));
         }
     }
     let quoting = account.as_ref().is_some_and(|account| Mailbox::has_quoting(account));
     let signature = match &account {
-        Some(account) => Some(Box::pin(signature(&app, account, caller.party())).await),
+        Some(account) => Some(Box::pin(signature(app, account, caller.party())).await),
         None => None,
     };
-    Ok(Json(ConversationEmails {
+    Ok(ConversationEmails {
         emails,
         next: events.first().map(|event| event.seq).filter(|seq| *seq > 1),
         thread: state
             .map(|state| EmailThreadView { people, ..EmailThreadView::of(state, always_allowed, signature, quoting) }),
-        customer_since: chat::customer_since(&events),
-    }))
+        customer_since: chat::customer_since(events),
+    })
 }
 
 /// The emails among consecutive events, without those that were undone.
@@ -280,6 +300,8 @@ impl EmailHeadersView {
             author: headers.author.clone(),
             is_new_author: false,
             is_from_teammate: false,
+            forwarded_from: None,
+            former_addresses: Vec::new(),
             verified: headers.is_verified(),
             // Filtered emails and our own are never checked.
             verification: match headers.verification.resolved(has_trusted_server && *of > 0 && is_incoming) {

@@ -7,6 +7,7 @@ use crate::customers::read;
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path};
 use chat::{InternalView, KnownCustomer};
+use futures_util::future::try_join;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
@@ -64,9 +65,14 @@ pub enum CustomerScope {
 }
 
 async fn show(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<ConversationCustomer> {
-    let session = parse_session_id(&path.session)?;
-    let own = read(&app, site, session).await?.0;
-    let (known, partial) = known_or_session(&app, site, session).await?;
+    Ok(Json(of_session(&app, site, parse_session_id(&path.session)?).await?))
+}
+
+/// # Errors
+/// There is no such session, or its own shard has no leader.
+pub async fn of_session(app: &Data<App>, site: SiteId, session: SessionId) -> Result<ConversationCustomer, Problem> {
+    let ((own, _), (known, partial)) =
+        try_join(read(app, site, session), Box::pin(known_or_session(app, site, session))).await?;
     let mut panel = ConversationCustomer {
         sender: known.trust,
         scope: CustomerScope::Session,
@@ -77,12 +83,12 @@ async fn show(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> 
         partial,
     };
     if !partial {
-        match Box::pin(add_customer(&app, site, &known, &mut panel)).await {
+        match Box::pin(add_customer(app, site, &known, &mut panel)).await {
             Err(problem) if problem.status == 503 => panel.partial = true,
             result => result?,
         }
     }
-    Ok(Json(panel))
+    Ok(panel)
 }
 
 /// The customer behind a conversation.

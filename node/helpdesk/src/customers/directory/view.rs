@@ -8,9 +8,12 @@ use crate::customers::{find, read};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use node_base::http::problem::Problem;
 use node_services::app::App;
-use node_sockets::reads::customers::{Customer, MatchesRequest};
-use proto::ids::{SessionId, SiteId};
+use node_sockets::calls::ask::{ask, leader_of};
+use node_sockets::reads::customers::{BATCH_MAX, Customer, CustomerBatchRequest, MatchesRequest};
+use proto::ids::{SessionId, ShardId, SiteId};
+use proto::log::command::Target;
 use proto::model::directory::{Source, Tree};
+use proto::version::Feature;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How many sessions one request compares with a search.
@@ -52,15 +55,37 @@ pub(super) fn is_alone(tree: &Tree) -> bool {
     tree.thread_of.is_none() && matches!(&tree.members[..], [only] if only.threads == 0)
 }
 
-/// Reads the sessions that exist. Each comes with the session that it was merged into.
+/// Reads the sessions that exist, in this order. Each comes with the session that it was merged into.
 pub(super) async fn read_all(
     app: &App,
     site: SiteId,
     sessions: Vec<SessionId>,
 ) -> Result<Vec<(Customer, Option<SessionId>)>, Problem> {
-    let reads = stream::iter(sessions).map(|session| async move { if_exists(read(app, site, session).await) });
-    let found: Vec<_> = reads.buffered(READS_IN_FLIGHT).try_collect().await?;
-    Ok(found.into_iter().flatten().collect())
+    if !app.cluster.has(Feature::PastConversations) {
+        let reads = stream::iter(sessions).map(|session| async move { if_exists(read(app, site, session).await) });
+        let found: Vec<_> = reads.buffered(READS_IN_FLIGHT).try_collect().await?;
+        return Ok(found.into_iter().flatten().collect());
+    }
+    let batches = batches(&sessions, |session| app.cluster.router.shard_of(Target::Session(session)));
+    let reads = stream::iter(batches).map(|(shard, sessions)| async move {
+        Box::pin(ask(app, leader_of(app, shard)?, &CustomerBatchRequest { site, sessions })).await
+    });
+    let found: Vec<Vec<(Customer, Option<SessionId>)>> = reads.buffered(READS_IN_FLIGHT).try_collect().await?;
+    let found: BTreeMap<SessionId, _> = found.into_iter().flatten().map(|one| (one.0.session, one)).collect();
+    Ok(sessions.iter().filter_map(|session| found.get(session).cloned()).collect())
+}
+
+/// Divides the sessions among as few requests as possible.
+fn batches(sessions: &[SessionId], shard_of: impl Fn(SessionId) -> ShardId) -> Vec<(ShardId, Vec<SessionId>)> {
+    let mut by_shard: BTreeMap<ShardId, Vec<SessionId>> = BTreeMap::new();
+    for &session in sessions {
+        by_shard.entry(shard_of(session)).or_default().push(session);
+    }
+    let mut batches = Vec::new();
+    for (shard, sessions) in by_shard {
+        batches.extend(sessions.chunks(BATCH_MAX).map(|batch| (shard, batch.to_vec())));
+    }
+    batches
 }
 
 /// Returns the sessions of the tree's members, followed by those of their latest threads.
@@ -233,6 +258,16 @@ mod tests {
             threads: u64::from(thread.is_some()),
         };
         Tree { members: members.iter().map(member).collect(), thread_of: None, blocked_until_ms: None, sealed_ms: None }
+    }
+
+    #[test]
+    fn five_hundred_sessions_take_three_requests_per_shard() {
+        let sessions: Vec<SessionId> = (0..500).map(SessionId).collect();
+        let shard_of = |session: SessionId| ShardId(1 + session.0 as u32 % 6);
+        let batches = batches(&sessions, shard_of);
+        assert_eq!(batches.len(), 3 * 6);
+        assert_eq!(batches.iter().map(|(_, batch)| batch.len()).sum::<usize>(), 500);
+        assert!(batches.iter().all(|(shard, batch)| batch.iter().all(|session| shard_of(*session) == *shard)));
     }
 
     #[test]

@@ -1,0 +1,51 @@
+//! Applies the conversation filters of a message search.
+//! Invariant: a session that its main row rules out is not loaded.
+
+use crate::apply::Shard;
+use crate::outcome::ApplyError;
+use crate::session::Session;
+use crate::state::keys;
+use crate::state::reads::SessionView;
+use crate::state::rows::{Rows, SessionRow};
+use crate::state::session_scan::standing;
+use crate::text::is_same;
+use proto::ids::SessionId;
+use proto::peer::search::{SearchRequest, Standing};
+
+impl Shard {
+    /// Returns the state of a session of the request's site, if it matches the request's conversation filters.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn searched_session(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        request: &SearchRequest,
+    ) -> Result<Option<SessionView>, ApplyError> {
+        if request.has_conversation_filters() && self.sessions.peek(&id).is_none() {
+            let row = rows.get(&keys::session(id))?.map(|bytes| Session::decode_row(&bytes)).transpose()?;
+            if !row.is_some_and(|row| may_match(&row, request)) {
+                return Ok(None);
+            }
+        }
+        let matches = |session: &Session| {
+            may_match(session, request)
+                && request.team.is_none_or(|team| session.team() == Some(team))
+                && request.standing.is_none_or(|wanted| session.standing() == wanted)
+        };
+        if self.with_session(rows, id, matches)? == Some(true) { self.session(rows, id) } else { Ok(None) }
+    }
+}
+
+/// The row lacks the team, and whether a bot has the open conversation.
+fn may_match(row: &SessionRow, request: &SearchRequest) -> bool {
+    let assignee = row.open.map_or(row.last_agent, |open| open.agent);
+    let score = row.rating.map(|rating| rating.score);
+    let has_state = |wanted: Standing| wanted == Standing::Bot || wanted == standing(row.open);
+    row.site == request.site
+        && request.agent.is_none_or(|agent| assignee == Some(agent))
+        && request.label.as_ref().is_none_or(|label| row.labels.iter().any(|known| is_same(known, label)))
+        && request.standing.is_none_or(has_state)
+        && request.rating.is_none_or(|(low, high)| score.is_some_and(|score| (low..=high).contains(&score)))
+        && request.channel.is_none_or(|channel| row.about.channel == channel)
+}
