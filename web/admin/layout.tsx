@@ -1,4 +1,6 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { accountKey, countDrafts } from '../api/stored-drafts.ts'
+import { openStore } from '../protocol/store.ts'
 import { down } from '../ui/action-icons.ts'
 import { logout, menu, theme } from '../ui/console-icons.ts'
 import { Icon } from '../ui/icon.tsx'
@@ -101,6 +103,16 @@ function Navigation({ sectionId, onPick, onSearch }: { sectionId: string; onPick
     link?.closest('details')?.setAttribute('open', '')
     link?.scrollIntoView({ block: 'nearest' })
   }, [sectionId])
+  const signOut = async () => {
+    const n = await countDrafts(await openStore(), accountKey(site.account))
+    const question = {
+      title: t('confirm.drafts'),
+      text: t('confirm.drafts_warning', { n }),
+      confirmLabel: t('sign_in.sign_out'),
+      cancelLabel: t('cancel'),
+    }
+    if (n === 0 || (await site.confirm(question))) await site.logout()
+  }
   return (
     <nav ref={nav} class="sidebar" aria-label={t('admin.title')}>
       <MenuRoot
@@ -123,7 +135,7 @@ function Navigation({ sectionId, onPick, onSearch }: { sectionId: string; onPick
             <MenuItem icon={theme} onPick={toggleTheme}>
               {t(currentTheme() === 'dark' ? 'action.light_mode' : 'action.dark_mode')}
             </MenuItem>
-            <MenuItem icon={logout} onPick={() => void site.logout()}>
+            <MenuItem icon={logout} onPick={() => void signOut()}>
               {t('sign_in.sign_out')}
             </MenuItem>
           </>

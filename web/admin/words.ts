@@ -18,26 +18,68 @@ export type AdminTranslator = Translator<AdminKey>
 
 /** These include the widget's and the console's texts, because the sign-in form and the preview use them. */
 const loaders: WordLoaders<AdminKey> = {
-  en: async () => ({
-    ...(await import('../ui/words/en.ts')).en,
-    ...(await import('../ui/words/console-en.ts')).consoleEn,
-    ...(await import('../ui/words/composer-en.ts')).composerEn,
-    ...(await import('../ui/words/admin-en.ts')).adminEn,
-    ...(await import('../ui/words/admin-systems-en.ts')).adminSystemsEn,
-    ...(await import('../ui/words/admin-bots-en.ts')).adminBotsEn,
-    ...(await import('../ui/words/import-en.ts')).importEn,
-    ...(await import('../ui/words/shared-en.ts')).sharedEn,
-  }),
-  'zh-CN': async () => ({
-    ...(await import('../ui/words/zh-CN.ts')).zhCN,
-    ...(await import('../ui/words/console-zh-CN.ts')).consoleZhCN,
-    ...(await import('../ui/words/composer-zh-CN.ts')).composerZhCN,
-    ...(await import('../ui/words/admin-zh-CN.ts')).adminZhCN,
-    ...(await import('../ui/words/admin-systems-zh-CN.ts')).adminSystemsZhCN,
-    ...(await import('../ui/words/admin-bots-zh-CN.ts')).adminBotsZhCN,
-    ...(await import('../ui/words/import-zh-CN.ts')).importZhCN,
-    ...(await import('../ui/words/shared-zh-CN.ts')).sharedZhCN,
-  }),
+  en: async () => {
+    const [
+      { en },
+      { consoleEn },
+      { composerEn },
+      { adminEn },
+      { adminSystemsEn },
+      { adminBotsEn },
+      { importEn },
+      { sharedEn },
+    ] = await Promise.all([
+      import('../ui/words/en.ts'),
+      import('../ui/words/console-en.ts'),
+      import('../ui/words/composer-en.ts'),
+      import('../ui/words/admin-en.ts'),
+      import('../ui/words/admin-systems-en.ts'),
+      import('../ui/words/admin-bots-en.ts'),
+      import('../ui/words/import-en.ts'),
+      import('../ui/words/shared-en.ts'),
+    ])
+    return {
+      ...en,
+      ...consoleEn,
+      ...composerEn,
+      ...adminEn,
+      ...adminSystemsEn,
+      ...adminBotsEn,
+      ...importEn,
+      ...sharedEn,
+    }
+  },
+  'zh-CN': async () => {
+    const [
+      { zhCN },
+      { consoleZhCN },
+      { composerZhCN },
+      { adminZhCN },
+      { adminSystemsZhCN },
+      { adminBotsZhCN },
+      { importZhCN },
+      { sharedZhCN },
+    ] = await Promise.all([
+      import('../ui/words/zh-CN.ts'),
+      import('../ui/words/console-zh-CN.ts'),
+      import('../ui/words/composer-zh-CN.ts'),
+      import('../ui/words/admin-zh-CN.ts'),
+      import('../ui/words/admin-systems-zh-CN.ts'),
+      import('../ui/words/admin-bots-zh-CN.ts'),
+      import('../ui/words/import-zh-CN.ts'),
+      import('../ui/words/shared-zh-CN.ts'),
+    ])
+    return {
+      ...zhCN,
+      ...consoleZhCN,
+      ...composerZhCN,
+      ...adminZhCN,
+      ...adminSystemsZhCN,
+      ...adminBotsZhCN,
+      ...importZhCN,
+      ...sharedZhCN,
+    }
+  },
 }
 
 export const loadAdminTranslator = (locale: string): Promise<AdminTranslator> => loadStaffTranslator(loaders, locale)

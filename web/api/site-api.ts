@@ -1,10 +1,12 @@
 // A client for the site API. It authenticates as an agent and fails over between nodes.
-import { ApiError, requestAnyNode } from '../protocol/api.ts'
+import { ApiError, type ProblemBody, requestAnyNode } from '../protocol/api.ts'
 import { randomId } from '../protocol/outbox.ts'
 import { refuseDotName } from './dot-name.ts'
 
 const BACKOFF_MS = 400
 const BACKOFF_MS_MAX = 5000
+/** How often a read is retried while the nodes are overloaded. */
+const READ_RETRIES_MAX = 5
 /** Smaller clock differences are ignored, because the `Date` header has a resolution of one second. */
 const SKEW_MS_MIN = 1500
 
@@ -99,7 +101,7 @@ export class SiteApi {
     return this.token !== token
   }
 
-  async #request(path: string, init: RequestInit): Promise<Response> {
+  async #request(path: string, init: RequestInit, attempt = 1): Promise<Response> {
     if (this.isStopped) throw new ApiError(0)
     refuseDotName(path)
     const { token } = this
@@ -113,6 +115,13 @@ export class SiteApi {
       if (error instanceof ApiError && error.status === 401) {
         if (await this.isRenewed(token)) return this.#request(path, init)
         if (!this.isStopped) this.#onUnauthorized()
+      }
+      // A read that had no turn gets a delay of 1 s. Work that is shed entirely, such as a report, gets a longer one.
+      const problem: ProblemBody = error instanceof ApiError && !init.method ? await error.problem() : {}
+      if (problem.type?.endsWith(':overloaded') && problem.retry_after_ms === 1000 && attempt <= READ_RETRIES_MAX) {
+        // The random part keeps consoles from returning together.
+        await new Promise(resolve => setTimeout(resolve, 1000 * (attempt + Math.random())))
+        return this.#request(path, init, attempt + 1)
       }
       // An earlier request with this idempotency key is still running. Report a temporary error, so that it is retried.
       if (await isInProgress(error)) throw new ApiError(503)

@@ -9,6 +9,12 @@ export const FILE_ROW = 'console file'
 /** The key under which the device stores an agent's drafts and unsent messages. */
 export const accountKey = ({ site, agent }: Account) => `console/${site}/${agent}`
 
+/** How many conversations have a draft. Never rejects. */
+export async function countDrafts(store: Store, account: string): Promise<number> {
+  const drafts = await store.list<[key: string]>([DRAFT_ROW, account]).catch(() => [])
+  return new Set(drafts.map(([key]) => key.split('/')[0])).size
+}
+
 /** Deletes the drafts of an account and their files, including those of other tabs. Never rejects. */
 export async function deleteDrafts(store: Store, account: string): Promise<void> {
   try {

@@ -63,7 +63,7 @@ export type DeskView = Override<
 export type WaitingView = SiteResponse<'WaitingView', 'session' | 'conversation'>
 
 /** A page of the inbox. Its rows have the same type as those that the socket sends. */
-export type InboxPage = Override<SiteResponse<'InboxView'>, { lines: readonly LineView[] }>
+export type InboxPage = Override<SiteResponse<'InboxView'>, { lines: readonly LineView[]; unread?: number }>
 export type CountsView = Override<
   Omit<SiteResponse<'InboxCounts'>, 'online_visitors'>,
   { agents: readonly SiteResponse<'AgentCount', 'agent' | 'open'>[] }

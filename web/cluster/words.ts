@@ -7,16 +7,22 @@ export type ClusterKey = Key | keyof typeof clusterEn | keyof typeof sharedEn
 export type ClusterTranslator = Translator<ClusterKey>
 
 const loaders: WordLoaders<ClusterKey> = {
-  en: async () => ({
-    ...(await import('../ui/words/en.ts')).en,
-    ...(await import('../ui/words/cluster-en.ts')).clusterEn,
-    ...(await import('../ui/words/shared-en.ts')).sharedEn,
-  }),
-  'zh-CN': async () => ({
-    ...(await import('../ui/words/zh-CN.ts')).zhCN,
-    ...(await import('../ui/words/cluster-zh-CN.ts')).clusterZhCN,
-    ...(await import('../ui/words/shared-zh-CN.ts')).sharedZhCN,
-  }),
+  en: async () => {
+    const [{ en }, { clusterEn }, { sharedEn }] = await Promise.all([
+      import('../ui/words/en.ts'),
+      import('../ui/words/cluster-en.ts'),
+      import('../ui/words/shared-en.ts'),
+    ])
+    return { ...en, ...clusterEn, ...sharedEn }
+  },
+  'zh-CN': async () => {
+    const [{ zhCN }, { clusterZhCN }, { sharedZhCN }] = await Promise.all([
+      import('../ui/words/zh-CN.ts'),
+      import('../ui/words/cluster-zh-CN.ts'),
+      import('../ui/words/shared-zh-CN.ts'),
+    ])
+    return { ...zhCN, ...clusterZhCN, ...sharedZhCN }
+  },
 }
 
 export const loadClusterTranslator = (locale: string): Promise<ClusterTranslator> =>

@@ -97,7 +97,7 @@ export const TICKET_COMMANDS: readonly Command[] = [
     name: 'ticket.wait',
     icon: clock,
     group: 'conversation',
-    can: s => s.can('snooze'),
+    can: s => s.can('snooze') && !activeMarks(s)?.waiting,
     run: s => s.waitForCustomer(),
   },
   {

@@ -10,6 +10,6 @@ export function canChange(
   { state, agent }: { state: SessionState; agent: string | null },
   me: { agent: string; role: Role },
 ): boolean {
-  if (agent === me.agent && (state === 'open' || (state === 'snoozed' && action === 'resolve'))) return true
+  if (agent === me.agent && (state === 'open' || state === 'snoozed')) return true
   return action !== 'snooze' && state !== 'closed' && isSupervisor(me.role)
 }

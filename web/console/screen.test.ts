@@ -18,6 +18,7 @@ beforeEach(async () => {
   vi.useFakeTimers({ now: 1_800_000_000_000 })
   site = new FakeSite()
   vi.stubGlobal('fetch', site.fetch)
+  vi.stubGlobal('matchMedia', () => ({ matches: false }))
   const account = { site: 'demo', name: 'fern', agent: 'a1', token: 'at_1' }
   const desk = new Desk(account, {
     nodes: ['http://node/'],
@@ -172,14 +173,48 @@ test.each(['accept', 'decline'] as const)('a repeated %s leaves the next offer a
   }
 })
 
-test('a key that is pressed right after the advance is ignored', async () => {
-  await showFirstOfThree()
+/** Starts the shortcuts, and returns a function that sends the page an event. */
+function useKeyboard() {
   const page = Object.assign(new EventTarget(), { querySelector: () => null })
   vi.stubGlobal('document', page)
   vi.stubGlobal('HTMLElement', class {})
   useShortcuts(screen)
+  return (type: string, key?: string) => page.dispatchEvent(Object.assign(new Event(type), { key }))
+}
+
+test.each([
+  ['pointerdown', undefined, 'labels'],
+  ['keydown', 'Escape', 'labels'],
+  ['click', undefined, null],
+])('L right after typing and a %s (%s) opens %s', async (type, key, dialog) => {
+  await showFirstOfThree()
+  const dispatch = useKeyboard()
+  dispatch('keydown', 'h')
+  dispatch(type, key)
+  dispatch('keydown', 'l')
+  expect(screen.state.dialog).toBe(dialog)
+})
+
+test.each([
+  ['l', 'labels'],
+  ['late', null],
+  ['e', null],
+])('typing %j while the conversation loads opens %s, and resolves nothing', async (keys, dialog) => {
+  site.visitor('s1', 'Hello')
+  const dispatch = useKeyboard()
+  screen.select('s1')
+  expect(screen.can('note')).toBe(false)
+  for (const key of keys) dispatch('keydown', key)
+  site.assign('s1')
+  await vi.advanceTimersByTimeAsync(2000)
+  expect([screen.state.dialog, site.sessions.get('s1')?.view.state]).toEqual([dialog, 'open'])
+})
+
+test('a key that is pressed right after the advance is ignored', async () => {
+  await showFirstOfThree()
+  const dispatch = useKeyboard()
   for (const session of ['s2', 's2', 's3']) {
-    page.dispatchEvent(Object.assign(new Event('keydown'), { key: 'e' }))
+    dispatch('keydown', 'e')
     await vi.advanceTimersByTimeAsync(700)
     expect(screen.state.activeSession).toBe(session)
   }
@@ -230,6 +265,16 @@ test.each([
   screen.unconfirmed?.run()
   await vi.advanceTimersByTimeAsync(1000)
   expect([screen.state.dialog, changes().length]).toEqual([null, 1])
+})
+
+test('Resolve asks once if the replies have left out the customer', async () => {
+  await showFirstOfThree()
+  screen.desk.conversation('s1').leftOut = ['mia']
+  screen.resolve()
+  expect([screen.state.dialog, screen.unconfirmed?.addresses]).toEqual(['awaiting', ['mia']])
+  screen.unconfirmed?.run()
+  await vi.advanceTimersByTimeAsync(1000)
+  expect([screen.state.dialog, site.sessions.get('s1')?.view.state]).toEqual([null, 'closed'])
 })
 
 test.each([
@@ -351,4 +396,56 @@ test.each([
   const seats = site.desk.seats.map(seat => ({ ...seat, agent: 'a2', state }))
   vi.spyOn(desk, 'state', 'get').mockReturnValue({ ...desk.state, me, site: { ...site.desk, seats } })
   expect(screen.can('takeOver')).toBe(can)
+})
+
+test('Resolve asks about an unsent reply, and then focuses the next composer', async () => {
+  for (const session of ['s1', 's2']) {
+    site.visitor(session, 'Hello')
+    site.assign(session)
+  }
+  await vi.advanceTimersByTimeAsync(1000)
+  await show('s1')
+  screen.desk.drafts.setText('s1', 'reply', 'We will refund it')
+  screen.resolve(true)
+  await vi.advanceTimersByTimeAsync(1000)
+  expect([screen.state.dialog, site.sessions.get('s1')?.view.state]).toEqual(['awaiting', 'open'])
+  screen.unconfirmed?.run()
+  await vi.advanceTimersByTimeAsync(1000)
+  expect(site.sessions.get('s1')?.view.state).toBe('closed')
+  expect([screen.state.activeSession, screen.wantsFocus]).toEqual(['s2', true])
+})
+
+async function openQueueOfFour() {
+  site.desk = { ...site.desk, rules: ticketRules(true) } as DeskView
+  for (const at of [0, 1, 2, 3]) {
+    site.add(`s${at}`, {}, { channel: 'email' })
+    site.visitor(`s${at}`, 'Hello', 9000 - 1000 * at)
+  }
+  void screen.desk.refresh()
+  screen.openView('waiting')
+  await vi.advanceTimersByTimeAsync(1000)
+}
+
+test('Send and resolve in the queue opens the ticket below the one that it claimed', async () => {
+  await openQueueOfFour()
+  await show('s1')
+  void screen.claim('s1')
+  await vi.advanceTimersByTimeAsync(1000)
+  expect(screen.lists.state.entries.map(({ session }) => session)).toEqual(['s0', 's2', 's3'])
+  screen.resolveAfterReply('s1')
+  expect(screen.state.activeSession).toBe('s2')
+})
+
+test.each([
+  ['reply', [...'for Jo', 'x', 'Backspace'], 'for Jo', 's1'],
+  ['note', [...'ok'], 'ok', 's1'],
+  ['reply', ['Escape', 'j'], '', 's2'],
+] as const)('a loading ticket keeps the keys for its %s: %j', async (mode, keys, text, open) => {
+  await openQueueOfFour()
+  screen.desk.drafts.setMode('s1', mode)
+  const dispatch = useKeyboard()
+  screen.selectAndFocus('s1')
+  for (const key of keys) dispatch('keydown', key)
+  expect(screen.desk.drafts.get('s1')).toMatchObject({ reply: '', note: '', [mode]: text })
+  expect(screen.state).toMatchObject({ activeSession: open, dialog: null })
 })

@@ -9,9 +9,9 @@ import type { BulkRunner } from './bulk/runner.ts'
 import { Selection } from './bulk/selection.ts'
 import type { AssistTask } from './conversation/assist-tasks.ts'
 import type { Desk, Recipient } from './desk/desk.ts'
-import type { Mode } from './desk/drafts.ts'
+import { hasContent, type Mode } from './desk/drafts.ts'
 import { hasRecipient } from './desk/envelope.ts'
-import { type ListEntry, type Lists, seqOf } from './desk/lists.ts'
+import { type ListEntry, type ListState, type Lists, seqOf } from './desk/lists.ts'
 import {
   hasOwnership,
   isAbsent,
@@ -40,6 +40,7 @@ export type Dialog =
   | 'changeCustomer'
   | 'merge'
   | 'awaiting'
+  | 'signOut'
   | BulkDialog
 export type BulkDialog = 'bulkResolve' | 'bulkAssign' | 'bulkLabel' | 'bulkSnooze'
 
@@ -90,8 +91,11 @@ export interface Undo {
   emailAfter?: number | undefined
 }
 
-/** The reply of Send and resolve. */
-interface SentReply {
+/** The details of a resolve, and the reply if it is a Send and resolve. */
+interface AdvanceOptions {
+  withFocus?: boolean
+  /** The agent has answered the `awaiting` dialog. */
+  isConfirmed?: boolean
   email?: EmailEnvelope | undefined
   emailAfter?: number | undefined
   read?: number | undefined
@@ -142,7 +146,7 @@ export class Screen extends Observable<ScreenState> {
   bulk: BulkRunner | null = null
   composer: ComposerHandle | null = null
   /** The action that the `awaiting` dialog confirms, and the people whose wait it would end. */
-  unconfirmed: { outcome: Undo['outcome']; addresses: readonly string[]; run(): void } | null = null
+  unconfirmed: { outcome: Undo['outcome']; addresses: readonly string[]; hasDraft: boolean; run(): void } | null = null
   /** The composer that is about to appear should take the focus. With `true`, only if the agent can reply. */
   wantsFocus: boolean | 'any_field' = false
   /** The side conversations that are resolved with the open ticket, and the last event of each that was on screen. */
@@ -161,6 +165,8 @@ export class Screen extends Observable<ScreenState> {
     actionError: null,
   }
   #lastAction: Promise<void> | undefined
+  /** The list before the last reply to a queued ticket, which takes that ticket out of the queue. */
+  #beforeClaim: { session: string; list: ListState } | undefined
   #undoTimer: ReturnType<typeof setTimeout> | undefined
   #advancedAt: Record<Advance, number> = { conversation: -REPEAT_MS, queue: -REPEAT_MS }
 
@@ -397,8 +403,9 @@ export class Screen extends Observable<ScreenState> {
     return true
   }
 
-  resolve(): void {
-    this.#actAndAdvance('resolve', 'resolved', session => this.desk.resolve(session))
+  /** A shortcut leaves the focus outside the next composer, so that another shortcut can follow. */
+  resolve(withFocus = false): void {
+    this.#actAndAdvance('resolve', 'resolved', session => this.desk.resolve(session), { withFocus })
   }
 
   /**
@@ -415,7 +422,7 @@ export class Screen extends Observable<ScreenState> {
     }
     // The agent can open another conversation while a queued ticket is being claimed.
     if (session === this.#state.activeSession)
-      this.#actAndAdvance('resolve', 'resolved', resolve, { email, emailAfter, read })
+      this.#actAndAdvance('resolve', 'resolved', resolve, { email, emailAfter, read, withFocus: true })
     else if (!this.#awaiting(session, email).length) resolve().catch(() => {})
   }
 
@@ -424,7 +431,7 @@ export class Screen extends Observable<ScreenState> {
   }
 
   waitForCustomer(): void {
-    this.#actAndAdvance('reply', 'waiting', session => this.desk.mark(session, { waiting: true }))
+    this.#actAndAdvance('snooze', 'waiting', session => this.desk.mark(session, { waiting: true }))
   }
 
   markAsSpam(): void {
@@ -456,29 +463,30 @@ export class Screen extends Observable<ScreenState> {
     else this.#actAndAdvance('transfer', null, session => this.desk.transfer(session, to))
   }
 
-  /** Those besides the customer who wait for an answer, and do not get this email. */
+  /** Those who wait for an answer, and do not get this email. Send and resolve always addresses the customer. */
   #awaiting(session: string, email: EmailEnvelope | undefined) {
-    return this.desk.tickets.get(session)?.awaiting?.filter(address => !hasRecipient(email, address)) ?? []
+    const others = this.desk.tickets.get(session)?.awaiting?.filter(address => !hasRecipient(email, address)) ?? []
+    return email ? others : [...this.desk.conversation(session).leftOut, ...others]
   }
 
   /**
    * Starts the action, and opens the next conversation without waiting for the result. It asks first if the action ends
-   * the wait of someone whom the reply does not address.
+   * the wait of someone whom the reply does not address, or resolves over an unsent reply.
    */
   #actAndAdvance(
-    kind: 'reply' | 'resolve' | 'snooze' | 'transfer',
+    kind: 'resolve' | 'snooze' | 'transfer',
     undo: Undo['outcome'] | null,
     action: (session: string, conversation: number) => Promise<void>,
-    reply: SentReply = {},
+    reply: AdvanceOptions = {},
   ) {
     const session = this.#state.activeSession
     const conversation = session && this.desk.conversation(session).state.view?.conversation
     if (!session || !conversation || !this.can(kind) || this.hasJustAdvanced('conversation')) return
     const addresses = this.#awaiting(session, reply.email)
-    if (addresses.length && (undo === 'resolved' || undo === 'waiting')) {
-      const run = () =>
-        this.#actAndAdvance(kind, undo, action, { ...reply, email: { to: this.#awaiting(session, {}) } })
-      this.unconfirmed = { outcome: undo, addresses, run }
+    const hasDraft = undo === 'resolved' && hasContent(this.desk.drafts.get(session))
+    if (!reply.isConfirmed && (addresses.length || hasDraft) && (undo === 'resolved' || undo === 'waiting')) {
+      const run = () => this.#actAndAdvance(kind, undo, action, { ...reply, isConfirmed: true })
+      this.unconfirmed = { outcome: undo, addresses, hasDraft, run }
       return this.open('awaiting')
     }
     const name = this.lists.row(session)?.name ?? null
@@ -487,7 +495,9 @@ export class Screen extends Observable<ScreenState> {
     const resolveSides = () => {
       for (const [side, seen] of sides) this.desk.resolve(side, seen).catch(() => {})
     }
-    this.select(this.#nextAfter(session, sides))
+    const next = this.#nextAfter(session, sides)
+    this.select(next)
+    this.wantsFocus = Boolean(reply.withFocus && next && next !== session) && !isPhone()
     if (this.#state.activeSession) this.#advancedAt.conversation = performance.now()
     this.#offerUndo(undo && { session, conversation, outcome: undo, name, view: this.lists.state.view, emailAfter })
     this.#lastAction = action(session, conversation).then(resolveSides, error => {
@@ -507,14 +517,14 @@ export class Screen extends Observable<ScreenState> {
     const isIdleSide = ({ session, row }: ListEntry) => !row?.waitingSince && this.desk.tickets.get(session)?.side
     const isTeammates = ({ row }: ListEntry) =>
       (row?.state === 'open' || row?.state === 'snoozed') && row.agent !== this.desk.state.me.agent
-    const candidates = this.lists.state.entries.filter(
+    const candidates = this.#entriesAround(session).filter(
       entry => entry.session === session || !(skipped.has(entry.session) || isIdleSide(entry)),
     )
     // A teammate's conversation opens only if the list has no other.
     const preferred = candidates.filter(entry => entry.session === session || !isTeammates(entry))
     const entries = preferred.length > 1 ? preferred : candidates
     const at = entries.findIndex(entry => entry.session === session)
-    if (at < 0) return session
+    if (at < 0) return (this.lists.mayFollow(session) && entries[0]?.session) || session
     // A reply moves a conversation to the end of the inbox, away from the visitors who are waiting.
     const own = entries[at]?.row
     const isAnswered = view === 'mine' && order === 'wait' && own?.waitingSince === null
@@ -522,6 +532,15 @@ export class Screen extends Observable<ScreenState> {
     const waiting = others.find(({ row }) => row?.waitingSince)
     if (waiting && (isAnswered || isTicket(own))) return waiting.session
     return (entries[at + 1] ?? entries[at - 1])?.session ?? null
+  }
+
+  /** The list's entries, with a claimed ticket in the place that it has left. */
+  #entriesAround(session: string): readonly ListEntry[] {
+    const { entries, view } = this.lists.state
+    const before = this.#beforeClaim
+    const listed = new Set(entries.map(entry => entry.session))
+    if (listed.has(session) || before?.session !== session || before.list.view !== view) return entries
+    return before.list.entries.filter(entry => entry.session === session || listed.has(entry.session))
   }
 
   #offerUndo(undo: Undo | null) {
@@ -640,6 +659,7 @@ export class Screen extends Observable<ScreenState> {
       await conversation.refresh()
       return isReopened
     }
+    this.#beforeClaim = { session, list: this.lists.state }
     this.#set({ actionError: null })
     const isTaken = await this.desk.take(session, (await conversation.lastConversation()) ?? 0)
     const isMine = isTaken ? await conversation.whenMine() : conversation.isMine

@@ -18,6 +18,9 @@ export function useHashRoute(screen: Screen): void {
     // One action can change both the view and the conversation, and must add only one history entry.
     const writeSoon = () => queueMicrotask(write)
     if (location.hash) follow()
+    // After a reload, the agent continues to write. Without the focus, their letters would run shortcuts.
+    const [navigation] = performance.getEntriesByType('navigation') as PerformanceNavigationTiming[]
+    if (navigation?.type === 'reload' && screen.state.activeSession && !isPhone()) screen.wantsFocus = true
     const stops = [screen.subscribe(writeSoon), screen.lists.subscribe(writeSoon)]
     addEventListener('popstate', follow)
     return () => {

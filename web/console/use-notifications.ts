@@ -14,6 +14,7 @@ const TITLES = {
   mention: 'notifications.mention',
   at_risk: 'notifications.at_risk',
   breached: 'notifications.breached',
+  more_at_risk: 'sla.warning',
 } as const
 
 /**
@@ -26,8 +27,13 @@ export function useNotifications(screen: Screen): void {
     const check = () => {
       const { activeSession, claimedSession } = screen.state
       const isAway = document.hidden || !document.hasFocus()
-      const sla = tracker.updateSla(screen.lists.state.ownRows, Date.now() + screen.desk.api.skewMs)
-      const alerts = [...tracker.update(screen.desk.state), ...sla].filter(({ kind, session }) => {
+      const changes = tracker.update(screen.desk.state, screen.lists.state)
+      const now = Date.now() + screen.desk.api.skewMs
+      const sla = [
+        ...tracker.updateSla(screen.lists.state.ownRows, now),
+        ...tracker.updateTotals(screen.lists.state, now),
+      ]
+      const alerts = [...changes, ...sla].filter(({ kind, session }) => {
         if (kind === 'assigned' && session === claimedSession) return false
         return isAway || session !== activeSession || (kind !== 'message' && kind !== 'assigned')
       })
@@ -39,10 +45,10 @@ export function useNotifications(screen: Screen): void {
     const unlock = () => void (hasSound() && unlockAudio().catch(() => {}))
     document.addEventListener('click', unlock, { once: true })
     check()
-    const stop = screen.desk.subscribe(check)
+    const stops = [screen.desk.subscribe(check), screen.lists.subscribe(check)]
     const timer = setInterval(check, SLA_CHECK_EVERY_MS)
     return () => {
-      stop()
+      for (const stop of stops) stop()
       clearInterval(timer)
       document.removeEventListener('click', unlock)
     }
@@ -52,7 +58,7 @@ export function useNotifications(screen: Screen): void {
 async function notify({ kind, session }: Alert, screen: Screen, t: ConsoleTranslator) {
   const row = screen.lists.row(session)
   const name = visitorName(row, session, t)
-  const title = kind === 'message' ? name : t(TITLES[kind], { name })
+  const title = kind === 'message' ? name : t(TITLES[kind], { name, n: screen.lists.state.ownTotals?.atRisk ?? 0 })
   const options = { body: kind === 'mention' ? '' : (row?.lastQuestion.slice(0, BODY_CHARS_MAX) ?? ''), tag: session }
   if (await showViaWorker(title, options).catch(() => false)) return
   const notification = new Notification(title, options)

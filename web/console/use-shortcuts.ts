@@ -4,6 +4,7 @@ import { COMMANDS, type Command } from './commands.ts'
 import { readPreference, writePreference } from './preferences.ts'
 import type { Screen } from './screen.ts'
 import { ShortcutGuard } from './shortcut-guard.ts'
+import { typeAhead } from './type-ahead.ts'
 
 const CHORD_WITHIN_MS = 1500
 const SINGLE_KEY_PREFERENCE = 'everdesk.console.keys'
@@ -51,6 +52,10 @@ export function useShortcuts(screen: Screen): void {
       }
       if (event.key === 'Escape' || event.key === 'Tab') guard.endTyping()
       if (event.key === 'Escape') return handleEscape(screen, event)
+      if (!isTextField(event.target) && typeAhead(screen, event.key)) {
+        guard.recordTyping()
+        return event.preventDefault()
+      }
       const isLetter = key.length === 1
       const isCapital = event.shiftKey && key !== key.toUpperCase()
       // Record typing inside fields too, because a field can disappear in the middle of a sentence.
@@ -76,7 +81,15 @@ export function useShortcuts(screen: Screen): void {
       if (command) {
         run(command)
         event.preventDefault()
-      } else if (isLetter && (key !== 'g' || isAfterPrefix)) guard.recordTyping()
+      } else if (isLetter && (key !== 'g' || isAfterPrefix)) {
+        const { activeSession } = screen.state
+        if (!activeSession || screen.desk.conversation(activeSession).state.view) return guard.recordTyping()
+        // The conversation is still loading. A command such as Resolve is dropped, because the agent has not read it.
+        guard.delay(() => {
+          const loaded = screen.state.activeSession === activeSession && commandFor(chord, screen)
+          if (loaded && !loaded.isDelayed) loaded.run(screen)
+        })
+      }
     }
     // Runs before the composer, which has its own uses for the arrow keys.
     const onAltArrow = (event: KeyboardEvent) => {
@@ -107,6 +120,8 @@ function commandFor(key: string, screen: Screen): Command | undefined {
 }
 
 function handleEscape(screen: Screen, event: KeyboardEvent) {
+  // Escape also leaves a composer that is still loading.
+  screen.wantsFocus = false
   if (screen.state.overlay) screen.showOverlay(null)
   else if (isTextField(event.target)) {
     ;(event.target as HTMLElement).blur()

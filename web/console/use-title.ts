@@ -8,9 +8,9 @@ import type { Screen } from './screen.ts'
 export function useTitle(screen: Screen): void {
   const t = useWords()
   const { offers, site } = useStore(screen.desk)
-  const { view, ownRows } = useStore(screen.lists)
+  const { view, ownUnread } = useStore(screen.lists)
   const { page } = useStore(screen)
-  const unread = ownRows.filter(row => row.unread > 0).length + offers.length
+  const unread = ownUnread + offers.length
   const title = page ? t(`inbox.${page.name}`) : titleOf(view, t, site?.teams ?? [], screen.lists)
   useEffect(() => {
     document.title = `${unread ? `(${unread}) ` : ''}${title} · Everdesk`

@@ -33,6 +33,7 @@ const DIALOGS: Record<Dialog, ReturnType<typeof lazy<object>>> = {
   changeCustomer: lazy(() => import('./tickets/change-customer.tsx').then(file => file.ChangeCustomer)),
   merge: lazy(() => import('./tickets/merge-dialog.tsx').then(file => file.MergeConversations)),
   awaiting: lazy(() => import('./tickets/confirm-awaiting.tsx').then(file => file.ConfirmAwaiting)),
+  signOut: lazy(() => import('./dialogs/sign-out.tsx').then(file => file.ConfirmSignOut)),
   bulkResolve: lazy(() => import('./bulk/dialogs.tsx').then(file => file.BulkResolve)),
   bulkAssign: lazy(() => import('./bulk/dialogs.tsx').then(file => file.BulkAssign)),
   bulkLabel: lazy(() => import('./bulk/dialogs.tsx').then(file => file.BulkLabel)),

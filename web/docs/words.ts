@@ -19,16 +19,17 @@ const docsZhCN: typeof docsEn = {
 type DocsKey = Key | keyof typeof docsEn | keyof typeof sharedEn
 
 const loaders: WordLoaders<DocsKey> = {
-  en: async () => ({
-    ...(await import('../ui/words/en.ts')).en,
-    ...docsEn,
-    ...(await import('../ui/words/shared-en.ts')).sharedEn,
-  }),
-  'zh-CN': async () => ({
-    ...(await import('../ui/words/zh-CN.ts')).zhCN,
-    ...docsZhCN,
-    ...(await import('../ui/words/shared-zh-CN.ts')).sharedZhCN,
-  }),
+  en: async () => {
+    const [{ en }, { sharedEn }] = await Promise.all([import('../ui/words/en.ts'), import('../ui/words/shared-en.ts')])
+    return { ...en, ...docsEn, ...sharedEn }
+  },
+  'zh-CN': async () => {
+    const [{ zhCN }, { sharedZhCN }] = await Promise.all([
+      import('../ui/words/zh-CN.ts'),
+      import('../ui/words/shared-zh-CN.ts'),
+    ])
+    return { ...zhCN, ...docsZhCN, ...sharedZhCN }
+  },
 }
 
 export const loadDocsTranslator = (locale: string) => loadStaffTranslator(loaders, locale)

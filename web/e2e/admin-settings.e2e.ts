@@ -175,8 +175,12 @@ test('a figure opens its conversations, in a dialog that a drag past its edge do
 
 test('the audit log describes changes with names, and filters them', async () => {
   await site.api('PUT', 'teams/t7', { name: 'Returns' })
+  await site.api('POST', 'agents', { name: 'leaver', role: 'agent' })
+  const { agents } = await site.api<{ agents: { agent: string; name: string }[] }>('GET', 'agents')
+  await site.api('DELETE', `agents/${agents.find(({ name }) => name === 'leaver')?.agent}`)
   await admin.goto(admin.url().replace(/#.*/, '#audit'))
   await admin.reload()
+  await admin.getByText('removed the teammate “leaver”').waitFor()
   const sentence = admin.getByText('saved the team “Returns”')
   await sentence.waitFor()
   await field('Topic').selectOption('Developers')

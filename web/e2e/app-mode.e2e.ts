@@ -196,8 +196,12 @@ test('the page says that chat is unavailable until a silent app answers', async 
   await notice.waitFor({ state: 'attached' })
   expect(await notice.isVisible()).toBe(false)
   await notice.waitFor()
+  // The page has just repeated its request by itself, so the next one comes from the button.
+  await expect.poll(() => app.count('identity:requested'), { timeout: WITHIN_MS }).toBeGreaterThan(2)
   app.user = 'hana'
-  await app.identify()
+  const requests = app.count('identity:requested')
+  await app.page.getByRole('button', { name: 'Try again' }).click()
+  await expect.poll(() => app.count('identity:requested'), { timeout: 5000 }).toBeGreaterThan(requests)
   await app.startConversation('It works again')
   await app.page.context().close()
 })

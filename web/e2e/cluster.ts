@@ -59,11 +59,13 @@ export class Cluster {
   readonly nodes: Node[] = []
   #root = mkdtempSync(join(tmpdir(), 'everdesk-e2e-'))
   #flags: readonly string[] = []
+  #binary = BINARY
 
   /** `flags` are passed to every node. There is one shard per node, unless they include `SHARDED`. */
-  static async start(count = 3, flags: readonly string[] = []): Promise<Cluster> {
-    if (!BINARY) throw new Error('EVERDESK_BIN is not set: run this with `make test-web`')
+  static async start(count = 3, flags: readonly string[] = [], binary = BINARY): Promise<Cluster> {
+    if (!binary) throw new Error('EVERDESK_BIN is not set: run this with `make test-web`')
     const cluster = new Cluster()
+    cluster.#binary = binary
     cluster.#flags = flags.includes('--shards') ? flags : [...flags, '--shards', String(count)]
     try {
       for (let i = 0; i < count; i++) await cluster.#add(i)
@@ -92,7 +94,14 @@ export class Cluster {
   }
 
   #joinToken({ data, admin }: Node): string {
-    const output = execFileSync(BINARY, ['token', 'create', '--data-dir', data, '--admin', `http://127.0.0.1:${admin}`])
+    const output = execFileSync(this.#binary, [
+      'token',
+      'create',
+      '--data-dir',
+      data,
+      '--admin',
+      `http://127.0.0.1:${admin}`,
+    ])
     return output.toString().trim().split('\n').at(-1) ?? ''
   }
 
@@ -102,7 +111,7 @@ export class Cluster {
     const at = (port: number) => `127.0.0.1:${port}`
     const listen = ['--listen', at(node.port), '--peer-listen', at(node.peer), '--admin-listen', at(node.admin)]
     const log = openSync(`${node.data}.log`, 'a')
-    const running = spawn(BINARY, ['start', '--data-dir', node.data, ...listen, ...this.#flags, ...more], {
+    const running = spawn(this.#binary, ['start', '--data-dir', node.data, ...listen, ...this.#flags, ...more], {
       stdio: ['ignore', log, log],
     })
     closeSync(log)
@@ -153,7 +162,7 @@ export class Cluster {
     const [node] = this.nodes
     if (!node) throw new Error('no node')
     const targetFlags = ['--data-dir', node.data, '--admin', `http://127.0.0.1:${node.admin}`]
-    return execFileSync(BINARY, ['admin', ...args, ...targetFlags]).toString()
+    return execFileSync(this.#binary, ['admin', ...args, ...targetFlags]).toString()
   }
 
   /** Creates an agent, signs them in and returns their token. */
@@ -161,7 +170,7 @@ export class Cluster {
     const [node] = this.nodes
     if (!node) throw new Error('no node')
     const targetFlags = ['--data-dir', node.data, '--admin', `http://127.0.0.1:${node.admin}`]
-    execFileSync(BINARY, ['agent', 'add', '--site', site, '--name', name, '--password-stdin', ...targetFlags], {
+    execFileSync(this.#binary, ['agent', 'add', '--site', site, '--name', name, '--password-stdin', ...targetFlags], {
       input: PASSWORD,
     })
     const response = await fetch(`http://127.0.0.1:${node.port}/v1/agents/login`, {
@@ -170,7 +179,8 @@ export class Cluster {
       body: JSON.stringify({ site, name, password: PASSWORD }),
     })
     const { agent, token } = (await response.json()) as { agent: string; token: string }
-    if (role !== 'agent') execFileSync(BINARY, ['admin', 'agents', 'set-role', agent, '--role', role, ...targetFlags])
+    if (role !== 'agent')
+      execFileSync(this.#binary, ['admin', 'agents', 'set-role', agent, '--role', role, ...targetFlags])
     return token
   }
 }

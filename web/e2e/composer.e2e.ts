@@ -43,7 +43,8 @@ const storedRows = () =>
 async function open(name: string): Promise<Customer> {
   const customer = await site.customer(name)
   // The list may still be reordering, so a click at the row's position could hit its neighbor.
-  await page.locator(`#row-${customer.session}`).dispatchEvent('click')
+  // Without `pointerdown`, a shortcut within a second of the previous test's typing would count as text.
+  for (const type of ['pointerdown', 'click']) await page.locator(`#row-${customer.session}`).dispatchEvent(type)
   await page.getByRole('textbox', { name: `Reply to ${name}` }).waitFor()
   return customer
 }
@@ -160,6 +161,7 @@ test('a draft is shown after every reload', async () => {
     await page.reload()
     await expectDraft('Half a thought')
   }
+  await expect.poll(() => field().evaluate(element => element === document.activeElement)).toBe(true)
 })
 
 test('an attached file survives a reload', async () => {
@@ -316,7 +318,7 @@ async function signIn({ chat }: Customer, user: string): Promise<Customer> {
 test('the agent keeps the chat, the draft and the focus when the visitor signs in', async () => {
   const anonymous = await open('Vic')
   // The ticket then names the verified session before the conversation does.
-  await page.route(`**/conversations/${anonymous.session}`, route => setTimeout(() => route.continue(), 700))
+  await page.route(`**/conversations/${anonymous.session}/pane?*`, route => setTimeout(() => route.continue(), 700))
   const typing = page.keyboard.type('Let me look at this order for you, and ', { delay: 80 })
   const user = await signIn(anonymous, 'vic')
   await typing
@@ -327,7 +329,7 @@ test('the agent keeps the chat, the draft and the focus when the visitor signs i
 
 test('an open dialog acts on the chat that continues after a sign-in', async () => {
   const anonymous = await open('Uma')
-  await field().blur()
+  await field().press('Escape')
   await page.keyboard.press('l')
   await page.getByRole('dialog').getByRole('combobox').fill('late')
   const user = await signIn(anonymous, 'uma')

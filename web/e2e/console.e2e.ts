@@ -208,6 +208,7 @@ test('resolving a conversation can be undone and repeated', async () => {
   await avoidMidnight()
   await page.getByRole('button', { name: 'Resolve', exact: true }).click()
   await shop.getByText('ended the conversation').waitFor()
+  await page.keyboard.press('Escape')
   await page.keyboard.press('z')
   await page.getByRole('button', { name: 'Resolve', exact: true }).waitFor({ timeout: 15_000 })
   await page.getByRole('button', { name: 'Resolve', exact: true }).click()

@@ -98,6 +98,7 @@ test('a site without encryption loads no cryptography', async () => {
   expect(loaded).not.toMatch(/assets\/(suite|visitor-keys)-/)
   await button(chat, 'More').click()
   await chat.getByRole('menuitem', { name: 'End conversation' }).click()
+  await chat.getByRole('alertdialog').getByRole('button', { name: 'End conversation' }).click()
   await waitForMessage(chat, 'You ended')
   await page.close()
 })

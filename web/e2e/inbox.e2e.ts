@@ -123,7 +123,12 @@ test('undo returns a resolved conversation to an agent who is at capacity again'
   const next = await site.customer('Ash')
   await openView('Your inbox')
   await row(wren).click()
+  await eventually(() => page.getByRole('textbox', { name: 'Reply to Wren' }).inputValue()).toBe('One moment')
   await page.getByRole('main').getByRole('button', { name: 'Resolve' }).click()
+  await page
+    .getByRole('dialog', { name: "Your reply hasn't been sent" })
+    .getByRole('button', { name: 'Resolve' })
+    .click()
   await eventually(async () => (await listed(`state=open&agent=${ids.fern}`))[0]?.session).toBe(next.session)
   await page.getByRole('button', { name: 'Undo' }).click()
   await page.getByRole('textbox', { name: 'Reply to Wren' }).waitFor()

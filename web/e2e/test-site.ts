@@ -24,8 +24,8 @@ export class TestSite {
   token = ''
   #chats: Chat[] = []
 
-  async start(nodes = 1, flags: readonly string[] = []): Promise<void> {
-    this.cluster = await Cluster.start(nodes, flags)
+  async start(nodes = 1, flags: readonly string[] = [], binary?: string): Promise<void> {
+    this.cluster = await Cluster.start(nodes, flags, binary)
     this.token = await this.cluster.agent('fern', 'owner')
     this.proxy = await TestProxy.start('/desk/')
     this.proxy.nodes = this.cluster.nodes.map(({ port }) => port)

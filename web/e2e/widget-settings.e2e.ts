@@ -79,6 +79,7 @@ test('with email on, replies and transcripts can be sent by email', async () => 
   await panel.getByLabel('Get our reply by email').fill('kit@mail.example')
   await page.keyboard.press('Enter')
   await panel.getByText("Thanks! We'll reply to kit@mail.example.").waitFor()
+  await panel.getByText('Our first email will ask you to confirm this address.').waitFor()
   const more = panel.getByRole('button', { name: 'More', exact: true })
   await more.click()
   await panel.getByRole('menuitem', { name: 'Transcript', exact: true }).waitFor()
@@ -86,6 +87,12 @@ test('with email on, replies and transcripts can be sent by email', async () => 
 
   await site.api('PUT', `customers/${await sessionOf(page)}`, { email: 'kit@work.example' })
   await panel.getByRole('menuitem', { name: 'End conversation' }).click()
+  const question = panel.getByRole('alertdialog', { name: 'End this conversation?' })
+  await question.getByRole('button', { name: 'Cancel' }).click()
+  await question.waitFor({ state: 'detached' })
+  await more.click()
+  await panel.getByRole('menuitem', { name: 'End conversation' }).click()
+  await question.getByRole('button', { name: 'End conversation' }).click()
   await panel.getByRole('button', { name: 'New conversation' }).waitFor()
   await more.click()
   await panel.getByRole('menuitem', { name: 'Email transcript' }).click()
@@ -139,6 +146,11 @@ test('a visitor whose agent does not reply is asked for an address after two min
     await panel.getByText('joined the conversation').waitFor()
     const field = panel.getByLabel('Get our reply by email')
     expect(await field.count()).toBe(0)
+    await panel.getByRole('button', { name: 'More', exact: true }).click()
+    await panel.getByRole('menuitem', { name: 'Add email address' }).click()
+    await field.waitFor()
+    await panel.getByRole('button', { name: 'Cancel' }).click()
+    await field.waitFor({ state: 'detached' })
     // The widget starts its timer after it has rendered.
     await until('the widget asks for an address', WITHIN_MS, async () => {
       await page.clock.fastForward('02:00')

@@ -58,6 +58,13 @@ test('the bubble opens the panel and gets the focus back', async () => {
   expect(errors).toEqual([])
 })
 
+test('the link in an email opens the panel, and leaves no parameter in the URL', async () => {
+  const { page } = await visit(snippet())
+  await page.goto(`${host.origin}/?q=a%20b&everdesk_chat=open#/cart`)
+  await page.frameLocator('iframe').getByRole('button', { name: 'Send us a message' }).waitFor()
+  expect(await page.evaluate(() => location.href)).toBe(`${host.origin}/?q=a%20b#/cart`)
+})
+
 test('nothing is stored before the visitor acts', async () => {
   const { page } = await visit(snippet())
   await bubble(page).click()

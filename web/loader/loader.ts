@@ -8,6 +8,8 @@ type QueuedCommand = [string, ...unknown[]]
 
 const RETRY_MS = 3000
 const TRIES_MAX = 3
+/** Marks the link in an email about missed replies. */
+const OPEN_PARAMETER = /([?&])everdesk_chat=open(?:&|$)/
 
 const script = document.currentScript as HTMLScriptElement | null
 /** The script's folder, including a proxy's subpath. */
@@ -235,6 +237,15 @@ function update(changes: Partial<BootOptions>) {
   postToPanel('update', changes)
 }
 
+/** Removes the parameter, so that a reload or a copied URL does not open the panel. Returns whether it was there. */
+function takeOpenParameter(): boolean {
+  const url = new URL(location.href)
+  if (!OPEN_PARAMETER.test(url.search)) return false
+  url.search = url.search.replace(OPEN_PARAMETER, '$1').replace(/[?&]$/, '')
+  history.replaceState(history.state, '', url.href)
+  return true
+}
+
 function boot(bootOptions: BootOptions) {
   if (options) return update(bootOptions)
   options = {
@@ -249,8 +260,9 @@ function boot(bootOptions: BootOptions) {
   // Attach outside the body, because some apps replace the body.
   document.documentElement.append(root)
   mayStore = !!stored('open')
+  if (takeOpenParameter()) show('open')
   // On a phone the panel would cover the page that the visitor has just opened.
-  if (mayStore && !small.matches) show('open', 'restored')
+  else if (mayStore && !small.matches) show('open', 'restored')
   const whenIdle = window.requestIdleCallback ?? ((action: () => void) => setTimeout(action, 200))
   whenIdle(createFrame, { timeout: 1000 })
 }

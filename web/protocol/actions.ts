@@ -1,5 +1,5 @@
 // The actions that views can perform on a chat, and their limits.
-import type { Article, ChatState, Facts, SuggestionEntry } from './state.ts'
+import type { Article, ChatState, Facts, FormName, FormValues, SuggestionEntry } from './state.ts'
 
 /** The size limit of a message, in UTF-8 bytes. Views should show a counter from 15,000 bytes. */
 export const TEXT_BYTES_MAX = 16_384
@@ -31,6 +31,8 @@ export interface ChatActions {
 
   /** Call it whenever the composer changes. An empty draft means that typing has stopped. Agents see the draft. */
   typing(draft: string): void
+  /** Keeps a form's unsubmitted values on this device. Without `values`, it deletes them. */
+  setForm(name: FormName, values?: FormValues): void
   /** Marks the items up to this seq as read (default: all). Call it while they are on the screen. */
   read(upTo?: number): void
 
@@ -52,6 +54,8 @@ export interface ChatActions {
   /** Searches the help center. An empty query lists its first articles. Rejects when there is no connection. */
   articles(query: string): Promise<Article[]>
 
+  /** Requests the site's settings, and an app's identity, without waiting for the next automatic attempt. */
+  retryLoading(): void
   /** Loads the page of `items` before the first one. */
   loadEarlier(): Promise<void>
 

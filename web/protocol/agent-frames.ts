@@ -45,6 +45,8 @@ export interface LineView {
   sla?: { target: 'first_response' | 'next_response'; warn_ms: number; due_ms: number }
   /** When the visitor left the page while waiting in the queue. */
   left_ms?: number
+  /** When the last message was stored. `at_ms` also follows other changes. */
+  message_ms?: number
 }
 
 export interface InboxChanges {

@@ -89,6 +89,27 @@ test.each([
   chat.stop()
 })
 
+test('unsubmitted forms survive a reload, and submitted ones do not', async () => {
+  setup(9)
+  const first = await openTab()
+  first.setForm('preChat', { name: 'Ada' })
+  first.setForm('rating', { comment: 'Quick' })
+  first.setForm('rating')
+  first.stop()
+  const second = await openTab()
+  await vi.advanceTimersByTimeAsync(100)
+  expect(second.state.forms).toEqual({ preChat: { name: 'Ada' } })
+  second.stop()
+})
+
+test("a retry asks for the app's identity and the site at once", () => {
+  const fetch = vi.fn(() => new Promise(() => {}))
+  vi.stubGlobal('fetch', fetch)
+  const onRetry = vi.fn()
+  new Chat({ base: 'http://node/', site: 'demo', store, onRetry }).retryLoading()
+  expect([onRetry.mock.calls.length, fetch.mock.calls.length]).toEqual([1, 1])
+})
+
 test("two tabs share one visitor and see each other's messages", async () => {
   setup(2)
   const [first, second] = [await openTab(), await openTab()]
@@ -159,11 +180,12 @@ test('the first message after a logout creates a new visitor', async () => {
   setup(6)
   const chat = await openTab()
   chat.send('Hello')
+  chat.setForm('email', { email: 'ada@' })
   await vi.advanceTimersByTimeAsync(1000)
   void chat.logout()
   await vi.advanceTimersByTimeAsync(1000)
   expect(chat.state).toMatchObject({ items: [], visitor: null, connection: 'idle' })
-  for (const name of ['account', 'unsent', 'draft', 'about', 'visit', 'begun'])
+  for (const name of ['account', 'unsent', 'draft', 'forms', 'about', 'visit', 'begun'])
     expect(await store.list([name]), name).toEqual([])
   chat.send('Somebody else')
   await vi.advanceTimersByTimeAsync(1000)
@@ -207,11 +229,14 @@ test("a draft and its files stay at a sign-in, but not at another user's", async
   }
   const chat = await openTab()
   chat.typing('Private')
+  chat.setForm('preChat', { name: 'Ada' })
   chat.upload(new File([], 'private.txt'))
   await identify(chat, 'ada')
   expect(chat.state).toMatchObject({ draft: 'Private', uploads: [{ name: 'private.txt' }] })
+  expect(chat.state.forms).toEqual({ preChat: { name: 'Ada' } })
   await identify(chat, 'bob')
   expect(chat.state).toMatchObject({ draft: '', uploads: [] })
+  expect([chat.state.forms, await store.get(['forms', 'demo'])]).toEqual([{}, undefined])
   expect(await store.get(['draft', 'demo'])).toBeUndefined()
   chat.stop()
 })

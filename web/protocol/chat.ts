@@ -8,7 +8,17 @@ import { Observable } from './observable.ts'
 import type { Online, OnlineOptions } from './online.ts'
 import { Outbox, randomId } from './outbox.ts'
 import { reuseUnchanged } from './reuse.ts'
-import type { Agent, Article, ChatState, Facts, Identity, SuggestionEntry, Translations } from './state.ts'
+import type {
+  Agent,
+  Article,
+  ChatState,
+  Facts,
+  FormName,
+  FormValues,
+  Identity,
+  SuggestionEntry,
+  Translations,
+} from './state.ts'
 import { deferredStore, memoryStore, openStore, type Store } from './store.ts'
 import type { Connect } from './transport.ts'
 import type { Page } from './visit.ts'
@@ -51,6 +61,8 @@ export interface ChatOptions {
    * user must be for the same one.
    */
   logIn?: OnlineOptions['logIn']
+  /** Called when the visitor retries a chat that has not loaded. */
+  onRetry?: () => void
   /** Overrides for the transport and the store. */
   connect?: Connect
   store?: Store
@@ -114,6 +126,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   #enrollment: 'wanted' | 'started' | undefined
   #greeting: Translations | undefined
   #draft = ''
+  #forms: NonNullable<ChatState['forms']> = {}
   #siteTimer: ReturnType<typeof setTimeout> | undefined
   #removeWakeListener = () => {}
 
@@ -166,13 +179,15 @@ export class Chat extends Observable<ChatState> implements ChatActions {
       onChange: () => this.#changed(),
       onLive: event => this.onLive(event),
       loadSite: () => void this.#loadSite(),
-      onUserLeft: () => this.typing(''),
+      onUserLeft: () => this.#discardTyped(),
       draft: () => this.#draft,
       send: message => this.send(message.text, message),
     })
-    const savedDraft = await this.#store.get<string>(this.#draftKey).catch(() => undefined)
-    // A separate statement, because the draft may be set during the read.
+    const read = <T>(name: string) => this.#store.get<T>([name, this.#options.site]).catch(() => undefined)
+    const [savedDraft, savedForms] = await Promise.all([read<string>('draft'), read<ChatState['forms']>('forms')])
+    // Separate statements, because the visitor may type during the read.
     this.#draft ||= savedDraft ?? ''
+    this.#forms = { ...savedForms, ...this.#forms }
     if (this.#isStopped) return
     this.#online = online
     this.#setOnline(online)
@@ -224,6 +239,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
       ...this.#online?.computeState(agentOf),
       site,
       draft: this.#draft,
+      forms: this.#forms,
       greeting: this.#greeting,
     }
     // Views show that they are loading, and so take no message, until the login is accepted or refused.
@@ -281,13 +297,25 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   typing(draft: string): void {
     if (draft === this.#draft) return
     this.#draft = draft
-    this.#changed()
-    this.#store.write([[this.#draftKey, draft || undefined]]).catch(() => {})
+    this.#save('draft', draft || undefined)
     this.#online?.typing()
   }
 
-  get #draftKey() {
-    return ['draft', this.#options.site]
+  setForm(name: FormName, values?: FormValues): void {
+    if (values === this.#forms[name]) return
+    this.#forms = { ...this.#forms, [name]: values }
+    this.#save('forms', this.#forms)
+  }
+
+  #discardTyped() {
+    this.typing('')
+    this.#forms = {}
+    this.#save('forms', undefined)
+  }
+
+  #save(name: string, value: unknown) {
+    this.#changed()
+    this.#store.write([[[name, this.#options.site], value]]).catch(() => {})
   }
 
   read(upTo?: number): void {
@@ -373,7 +401,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   /** Revokes this device's token and deletes its stored data. */
   async logout(): Promise<void> {
     const online = await this.#whenOnline
-    this.typing('')
+    this.#discardTyped()
     return online.logout()
   }
 
@@ -405,6 +433,11 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   /** Reloads the site's status, bypassing the browser's cache, because agents go online and offline. */
   refreshSite(): void {
     if (this.#site.isLoaded) void this.#loadSite({ cache: 'no-cache' })
+  }
+
+  retryLoading(): void {
+    this.#options.onRetry?.()
+    void this.#loadSite()
   }
 
   #wake() {

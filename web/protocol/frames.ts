@@ -73,7 +73,12 @@ export interface EmailEnvelope {
 }
 
 export interface Requests {
-  hello: { token: string; device: string; resume?: { session: string; seq: number; watch?: boolean }[] }
+  hello: {
+    token: string
+    device: string
+    resume?: { session: string; seq: number; watch?: boolean }[]
+    defer_tickets?: boolean
+  }
   send: SendBody & { session: string; cid: string; n: number }
   history: { session: string; before?: number; after?: number; limit?: number }
   cursor: { session: string; received?: number; read?: number }

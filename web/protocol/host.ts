@@ -9,7 +9,7 @@ import { Observable } from './observable.ts'
 /** How often an open panel checks whether an agent is online. */
 const REFRESH_MS = 30_000
 
-export type StartOptions = Omit<BootOptions, 'site'> & Pick<ChatOptions, 'linkToken' | 'logIn' | 'store'>
+export type StartOptions = Omit<BootOptions, 'site'> & Pick<ChatOptions, 'linkToken' | 'logIn' | 'onRetry' | 'store'>
 export type StartChat = typeof startChat
 
 /** The state that the host page controls. */
@@ -104,7 +104,12 @@ function startChat(
     backup,
     fingerprint,
     // A host page cannot set these.
-    ...(parent === window && { linkToken: options.linkToken, logIn: options.logIn, store: options.store }),
+    ...(parent === window && {
+      linkToken: options.linkToken,
+      logIn: options.logIn,
+      onRetry: options.onRetry,
+      store: options.store,
+    }),
   })
   const host: Host = new Host(chat, port, { locale, theme: options.theme ?? 'auto', isEphemeral })
   // Transcripts and emails use the visitor's time zone.

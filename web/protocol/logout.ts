@@ -5,7 +5,7 @@ import { type Account, keyOf, type OutboxEntry } from './outbox.ts'
 import type { Store } from './store.ts'
 
 /** The keys that the device stores for each site, apart from unsent messages and files. */
-const STORED_KEYS = ['account', 'earlier', 'about', 'visit', 'begun', 'draft', 'conversation-keys']
+const STORED_KEYS = ['account', 'earlier', 'about', 'visit', 'begun', 'draft', 'forms', 'conversation-keys']
 
 /**
  * Deletes the visitor's stored data, and revokes the stored token and `token`. `revoked` resolves when the node has

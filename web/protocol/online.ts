@@ -90,17 +90,23 @@ export class Online {
       mayStore: () => this.profile.isPersistent && storage !== 'memory',
       onBetterTransport: () => this.#connection.restartWhenIdle(),
     })
+    let helloToken: string | undefined
     this.#connection = new Connection(nodes, options.connect ?? this.#fallback.connect, {
       hello: () => {
         const { device, who } = outbox.sender
         const resume = who?.session === this.session?.id ? this.#heads() : []
-        return { token: who?.token ?? '', device, ...(resume.length && { resume }) }
+        helloToken = who?.token
+        return { token: helloToken ?? '', device, ...(resume.length && { resume }) }
       },
       heads: () => this.#heads(),
       onWelcome: ({ sessions }) => this.#handleWelcome(sessions),
       onPush: frame => this.#handleFrame(frame),
       decrypt: frame => decryptFrame(frame, this.#encryption.decrypt),
-      onUnauthorized: () => void this.signIn.handleUnauthorized(),
+      onUnauthorized: () => {
+        // A sign-in changes the sender before it reconnects. The old token's revocation must not log the user out.
+        if (helloToken === outbox.sender.who?.token) void this.signIn.handleUnauthorized()
+        else this.#connect()
+      },
       onStatus: status => this.#setStatus(status),
     })
     this.profile = new Profile(store, site, {

@@ -50,6 +50,7 @@ interface Address {
   session: string
   email: string
   isLocked: boolean
+  isConfirmed?: boolean
 }
 
 /** The last conversation that this device started, and the team that was chosen at the time. */
@@ -151,7 +152,8 @@ export class Profile {
     const status = await this.#node.mailStatus().catch(() => undefined)
     if (!status || version !== this.#addressVersion || session !== this.#session) return
     const { email, can_email, can_change_email = !can_email } = status
-    this.#about = { ...this.#about, address: { session, email: email ?? '', isLocked: !can_change_email } }
+    const address = { session, email: email ?? '', isLocked: !can_change_email, isConfirmed: can_email }
+    this.#about = { ...this.#about, address }
     this.save()
     this.#node.onChange()
   }
@@ -209,12 +211,13 @@ export class Profile {
   }
 
   /** The address of the session that is shown, and whether the visitor cannot change it. */
-  addressOf(session: string | undefined, isIdentified: boolean): { email: string | undefined; isEmailLocked: boolean } {
+  addressOf(session: string | undefined, isIdentified: boolean) {
     const { answers, address, facts } = this.#about
     const known = address?.session === session ? address : undefined
     const email = known?.isLocked ? known.email : (answers?.email ?? known?.email ?? facts.email)
+    const isEmailConfirmed = known?.isConfirmed === true && known.email.toLowerCase() === email?.toLowerCase()
     // A user's token may have an address.
-    return { email: email || undefined, isEmailLocked: known?.isLocked ?? isIdentified }
+    return { email: email || undefined, isEmailLocked: known?.isLocked ?? isIdentified, isEmailConfirmed }
   }
 
   get team(): string | undefined {

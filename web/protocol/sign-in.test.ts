@@ -165,22 +165,37 @@ test('chats that the API closed just before their sign-ins stay separate and clo
   ])
 })
 
-test('an agent is announced again only after another agent or an end', async () => {
-  const chat = await openPage()
-  await ask(chat, 'Hello')
-  const append = (kind: string, agent?: string) => cluster.append(sessionOf(chat), { kind, agent })
-  append('assigned', 'a1')
-  for (const agent of ['a1', 'a2', 'a1']) {
-    append('queued')
-    append('assigned', agent)
-  }
-  append('closed')
-  append('reopened')
-  append('assigned', 'a1')
-  await settle()
-  const joined = chat.state.items.flatMap(item => (item.kind === 'joined' ? [item.agent.agent] : []))
-  expect(joined).toEqual(['a1', 'a2', 'a1', 'a1'])
-})
+test.each([
+  ['Bo', ['a1', 'a2', 'a1', 'a1']],
+  [null, ['a1', 'a1']],
+])(
+  'an agent is announced again only after an end and a message, or another name, such as %s',
+  async (name, announced) => {
+    const agents = [{ agent: 'a2', name, picture: null }]
+    vi.stubGlobal('fetch', async (url: string, init: RequestInit) =>
+      String(url).includes('/widget') ? Response.json({ agents }) : cluster.fetch(url, init),
+    )
+    const chat = await openPage()
+    await ask(chat, 'Hello')
+    const append = (kind: string, agent?: string) => cluster.append(sessionOf(chat), { kind, agent })
+    append('assigned', 'a1')
+    for (const agent of ['a1', 'a2', 'a1']) {
+      append('queued')
+      append('assigned', agent)
+    }
+    append('closed')
+    // Nobody has written since the end.
+    append('reopened')
+    append('assigned', 'a1')
+    append('closed')
+    append('reopened')
+    await ask(chat, 'Hello again')
+    append('assigned', 'a1')
+    await settle()
+    const joined = chat.state.items.flatMap(item => (item.kind === 'joined' ? [item.agent.agent] : []))
+    expect(joined).toEqual(announced)
+  },
+)
 
 test('a chat that a timeout closed before the sign-in stays closed', async () => {
   const chat = await openPage()
@@ -423,4 +438,19 @@ test('a refused token hides an anonymous chat, which a valid one still merges', 
   void chat.identify(BOB)
   await settle()
   expect([chat.state.refused, texts(chat)]).toEqual([null, ['Hello', 'On its way']])
+})
+
+// The revocation arrives within 65 ms, so it falls into each of the writes that follow the response.
+test.each([0, 10, 15, 20, 30, 40, 60, 80])('a sign-in survives its revocation if each write takes %i ms', async ms => {
+  const store = memoryStore()
+  const chat = await openPage({
+    ...store,
+    write: entries => new Promise(resolve => setTimeout(resolve, ms)).then(() => store.write(entries)),
+  })
+  await ask(chat, 'Before')
+  void chat.identify(ADA)
+  await settle()
+  expect(chat.state.isIdentified).toBe(true)
+  await ask(chat, 'After')
+  expect(texts(chat)).toEqual(['Before', 'After'])
 })

@@ -25,6 +25,8 @@ export interface ChatState {
   email?: string | undefined
   /** The site or an agent has set the address, or may have, so the visitor cannot give another one. */
   isEmailLocked?: boolean
+  /** The address gets replies without a confirmation request. */
+  isEmailConfirmed?: boolean
   /** The team that is chosen for the next conversation. */
   team?: string | undefined
   /** Oldest first, with unsent messages at the end. */
@@ -56,9 +58,15 @@ export interface ChatState {
   card: Card | null
   /** The last text passed to `typing()`. It survives page loads, and `send` clears it. */
   draft: string
+  /** The unsubmitted values that were passed to `setForm()`. They survive page loads. */
+  forms?: Partial<Record<FormName, FormValues | undefined>>
   /** The newest conversation has ended and had an agent, so it can be rated or rated again. */
   canRate: boolean
 }
+
+/** `target` is the message that the composer replies to or edits. */
+export type FormName = 'preChat' | 'email' | 'changedEmail' | 'rating' | 'target'
+export type FormValues = Readonly<Record<string, string>>
 
 export interface SiteInfo {
   /** The size of the largest file that a visitor can upload. */

@@ -245,8 +245,12 @@ class TimelineBuilder {
   #join(agent: Agent, head: { key: string; seq: number; at: number }) {
     const last = this.#ensureOpen(head.key, head.at)
     const notice = findLast(this.#items, ({ kind }) => kind === 'joined' || kind === 'ended')
-    const isNew = notice?.kind !== 'joined' || notice.agent.agent !== agent.agent
-    if (isNew) this.#items.push({ ...head, kind: 'joined', agent })
+    // Agents without a name all appear as the team.
+    const isNew =
+      notice?.kind !== 'joined' || (notice.agent.agent !== agent.agent && Boolean(notice.agent.name || agent.name))
+    // An ended conversation can return to agents for a reason that the visitor cannot see, such as a bounce.
+    const isSilent = findLast(this.#items, ({ kind }) => kind !== 'waiting')?.kind === 'ended'
+    if (isNew && !isSilent) this.#items.push({ ...head, kind: 'joined', agent })
     Object.assign(last, { agent, state: 'open', bot: undefined })
     this.#isWithAgents = true
   }

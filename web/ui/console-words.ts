@@ -8,16 +8,22 @@ export type ConsoleTranslator = Translator<ConsoleKey>
 
 /** Includes the widget's texts, because shared components use them. */
 const loaders: WordLoaders<ConsoleKey> = {
-  en: async () => ({
-    ...(await import('./words/en.ts')).en,
-    ...(await import('./words/console-en.ts')).consoleEn,
-    ...(await import('./words/composer-en.ts')).composerEn,
-  }),
-  'zh-CN': async () => ({
-    ...(await import('./words/zh-CN.ts')).zhCN,
-    ...(await import('./words/console-zh-CN.ts')).consoleZhCN,
-    ...(await import('./words/composer-zh-CN.ts')).composerZhCN,
-  }),
+  en: async () => {
+    const [{ en }, { consoleEn }, { composerEn }] = await Promise.all([
+      import('./words/en.ts'),
+      import('./words/console-en.ts'),
+      import('./words/composer-en.ts'),
+    ])
+    return { ...en, ...consoleEn, ...composerEn }
+  },
+  'zh-CN': async () => {
+    const [{ zhCN }, { consoleZhCN }, { composerZhCN }] = await Promise.all([
+      import('./words/zh-CN.ts'),
+      import('./words/console-zh-CN.ts'),
+      import('./words/composer-zh-CN.ts'),
+    ])
+    return { ...zhCN, ...consoleZhCN, ...composerZhCN }
+  },
 }
 
 export const loadConsoleTranslator = (locale: string): Promise<ConsoleTranslator> =>

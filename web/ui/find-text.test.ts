@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { matchesQuery, splitAtMatch } from './find-text.ts'
+import { isSameName, matchesQuery, splitAtMatch } from './find-text.ts'
 
 const nfd = (text: string) => text.normalize('NFD')
 
@@ -69,4 +69,9 @@ describe('splitAtMatch', () => {
     expect(splitAtMatch('José', '')).toBeNull()
     expect(splitAtMatch('José', 'x')).toBeNull()
   })
+})
+
+it('names that differ only in case, accents or width are the same', () => {
+  for (const name of ['refund', ' RÉFUND ', 'Ｒｅｆｕｎｄ']) expect(isSameName('Refund', name)).toBe(true)
+  expect(isSameName('Refund', 'Refunds')).toBe(false)
 })

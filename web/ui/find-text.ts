@@ -34,6 +34,9 @@ function foldPiece(piece: string): string {
 
 const fold = (text: string) => text.replace(PIECES, foldPiece)
 
+/** Whether a node takes two names for the same one, so that saving one would replace the other. */
+export const isSameName = (one: string, other: string) => fold(one).trim() === fold(other).trim()
+
 /** Returns whether the text contains the query. An empty query matches every text. */
 export const matchesQuery = (text: string, query: string) => fold(text).includes(fold(query).trim())
 

@@ -33,6 +33,7 @@ interface HomeProps {
   onContinue: () => void
   onEarlier: () => void
   onArticles: () => void
+  onRetry: () => void
 }
 
 export function Home(props: HomeProps) {
@@ -99,7 +100,7 @@ export function Home(props: HomeProps) {
   )
 }
 
-function Start({ state, onStart }: HomeProps) {
+function Start({ state, onStart, onRetry }: HomeProps) {
   const t = useTranslator()
   const { site, refused } = state
   if (refused)
@@ -110,9 +111,12 @@ function Start({ state, onStart }: HomeProps) {
     )
   if (!site.isLoaded)
     return (
-      <p class="card overdue" role="alert">
-        {t('status.unavailable')}
-      </p>
+      <div class="card start-card overdue">
+        <p role="alert">{t('status.unavailable')}</p>
+        <button type="button" class="btn" onClick={onRetry}>
+          {t('retry')}
+        </button>
+      </div>
     )
   const minutes = replyMinutes(site)
   const away = isAway(site)

@@ -115,6 +115,7 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
           onContinue={() => navigate({ name: 'talk', shown: 'unread' })}
           onEarlier={() => navigate({ name: 'earlier' })}
           onArticles={() => navigate({ name: 'articles' })}
+          onRetry={() => chat.retryLoading()}
         />
       )}
       {screen.name === 'articles' && (

@@ -54,7 +54,7 @@ export function Preview({ settings, locale, screen, onScreen }: Props) {
     locale,
     appearance: appearance as PreviewOptions['appearance'],
     canChooseTeam: (settings.teams?.length ?? 0) > 1,
-    teams: teams.filter(({ team }) => !settings.teams?.length || settings.teams.includes(team)),
+    teams: teams.filter(({ team }) => settings.teams?.includes(team)),
     agents,
     said: [t('appearance.sample_question'), t('appearance.sample_answer')],
   }

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { isSameName } from '../../ui/find-text.ts'
 import { SelectField, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { Warnings } from '../components/warning.tsx'
@@ -30,7 +31,7 @@ export function RuleSheet({ rule, isNew, others, context, onClose }: Props) {
   const [initial] = useState(() => draftOf(rule))
   const [draft, setDraft] = useState(initial)
   const change = (part: Partial<Draft>) => setDraft({ ...draft, ...part })
-  const isTaken = isNew && others.some(({ name }) => name.toLowerCase() === draft.name.trim().toLowerCase())
+  const isTaken = isNew && others.some(({ name }) => isSameName(name, draft.name))
   return (
     <Sheet
       title={isNew ? t('automation.new') : draft.name}

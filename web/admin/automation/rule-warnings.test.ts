@@ -19,7 +19,7 @@ const actions = [{ say: 'Thanks' }]
 
 it.each<[Partial<Rule>, string[]]>([
   [{ trigger: 'sla_breached' }, ['no_sla']],
-  [{ trigger: 'visitor_started', when: [{ fact: 'label', is: ['vip'] }] }, ['no_labels']],
+  [{ trigger: 'visitor_started', when: [{ fact: 'label', is: ['vip'] }] }, []],
   [{ trigger: 'visitor_message', when: [{ fact: 'label', is: ['vip'] }] }, []],
   [{ trigger: 'labeled', when: [{ fact: 'text', contains: 'refund' }] }, ['no_text']],
   [{ trigger: 'visitor_silent', when: [{ fact: 'state', is: ['closed'] }] }, ['no_state']],

@@ -16,8 +16,6 @@ export function ruleWarnings(draft: Draft, context: RuleContext, t: RuleTranslat
   const warnings: string[] = []
   if (trigger === 'sla_breached' && context.sla && !hasTarget(context.sla)) warnings.push(t('automation.no_sla'))
   if (WITHOUT_TEXT.includes(trigger) && rows.some(({ fact }) => fact === 'text')) warnings.push(t('automation.no_text'))
-  if (trigger === 'visitor_started' && rows.some(({ fact }) => fact === 'label'))
-    warnings.push(t('automation.no_labels'))
   if (context.hasHours === false && rows.some(({ fact }) => fact === HOURS_FACT))
     warnings.push(t('automation.no_hours'))
   if (steps.some(({ kind, text }) => kind === 'transfer' && context.outOfOffice.includes(text)))

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { customerToReview, parseTarget } from '../../ui/audit/sentence.ts'
+import { customerToReview, deletedTeam, parseTarget } from '../../ui/audit/sentence.ts'
 import { AuditLog, type AuditPage } from '../../ui/audit-log.tsx'
 import { ErrorMessage } from '../components/feedback.tsx'
 import { SectionTitle } from '../components/section.tsx'
@@ -19,14 +19,17 @@ export function Audit() {
   const people = useNames()
   const teams = useResource<Desk>('desk').value?.teams ?? []
   const [customers] = useState(() => new Map<string, string | undefined>())
+  // The log is read from its end, so a deletion is known before the team's earlier entries are shown.
+  const [deletedTeams] = useState(() => new Map<string, string>())
   const { act, problem } = useAction()
   const nameOf = (kind: string, id: string) => {
     if (kind === 'agent') return people.find(each => each.agent === id)?.name
-    if (kind === 'team') return teams.find(each => each.team === id)?.name
+    if (kind === 'team') return teams.find(each => each.team === id)?.name ?? deletedTeams.get(id)
     return kind === 'session' ? customers.get(id) : undefined
   }
   const read = async (query: string) => {
     const page = await site.api.get<AuditPage>(`audit?${query}`)
+    for (const team of page.entries.map(deletedTeam)) if (team) deletedTeams.set(...team)
     const ids = page.entries.map(entry => {
       const route = parseTarget(entry.target)
       return route?.kind === 'session' ? route.id : (customerToReview(entry) ?? '')

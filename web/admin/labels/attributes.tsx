@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { AttributeView } from '../../api/types.ts'
+import { isSameName } from '../../ui/find-text.ts'
 import { EditableList } from '../components/editable-list.tsx'
 import { SelectField, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
@@ -52,7 +53,7 @@ function AttributeSheet({ attribute, others, onClose }: SheetProps) {
   const [draft, setDraft] = useState(initial)
   const initialOptions = (initial.options ?? []).join('\n')
   const [options, setOptions] = useState(initialOptions)
-  const isTaken = others.some(({ whose, name }) => whose === draft.whose && name === draft.name.trim())
+  const isTaken = others.some(({ whose, name }) => whose === draft.whose && isSameName(name, draft.name))
   const save = () => {
     const { type, title } = draft
     return site.write('PUT', pathOf(draft), { type, title, options: type === 'choice' ? parseList(options) : [] })

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { LabelView } from '../../api/types.ts'
+import { isSameName } from '../../ui/find-text.ts'
 import { EditableList } from '../components/editable-list.tsx'
 import { TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
@@ -47,7 +48,7 @@ function LabelSheet({ label, others, onClose }: SheetProps) {
   const site = useSite()
   const [initial] = useState(() => label ?? { label: '', color: '#3d6fb5', about: '' })
   const [draft, setDraft] = useState(initial)
-  const isTaken = others.some(each => each.label === draft.label.trim())
+  const isTaken = !label && others.some(each => isSameName(each.label, draft.label))
   const save = () => {
     const { color, about } = draft
     return site.write('PUT', pathOf({ ...draft, label: draft.label.trim() }), { color: color.toLowerCase(), about })

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { Person } from '../../api/types.ts'
+import { isSameName } from '../../ui/find-text.ts'
 import { CheckboxGroup, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { allOrNothing } from '../site/all-or-nothing.ts'
@@ -50,10 +51,8 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
     await site.write('DELETE', `teams/${team.team}`, undefined, { changes: ['desk', 'rules'] })
     onClose()
   }
-  const folded = (name: string) => name.trim().toLowerCase()
   const isTaken =
-    draft.name !== team.name &&
-    desk.teams.some(each => each.team !== team.team && folded(each.name) === folded(draft.name))
+    draft.name !== team.name && desk.teams.some(each => each.team !== team.team && isSameName(each.name, draft.name))
   const isChanged = draft !== team || members !== initial
   return (
     <Sheet

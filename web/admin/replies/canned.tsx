@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
 import type { CannedView } from '../../api/types.ts'
+import { isSameName } from '../../ui/find-text.ts'
 import { EditableList } from '../components/editable-list.tsx'
 import { SelectField, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
@@ -69,7 +70,7 @@ function CannedSheet({ reply, others, teams, onClose }: SheetProps) {
   const initial = { shortcut: reply?.shortcut ?? '', text: reply?.text ?? '', team: reply?.team ?? '' }
   const [draft, setDraft] = useState(initial)
   const shortcut = normalizeShortcut(draft.shortcut)
-  const isTaken = others.some(each => each.shortcut === shortcut && (each.team ?? '') === draft.team)
+  const isTaken = others.some(each => isSameName(each.shortcut, shortcut) && (each.team ?? '') === draft.team)
   const isInvalid = shortcut !== '' && !isValidShortcut(shortcut)
   const save = async () => {
     const { text, team } = draft

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { MacroView } from '../../api/types.ts'
+import { isSameName } from '../../ui/find-text.ts'
 import { EditableList } from '../components/editable-list.tsx'
 import { TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
@@ -53,7 +54,7 @@ function MacroSheet({ macro, others, context, onClose }: SheetProps) {
   const t = useWords()
   const site = useSite()
   const [name, setName] = useState(macro?.name ?? '')
-  const isTaken = others.some(each => each.name.toLowerCase() === name.trim().toLowerCase())
+  const isTaken = others.some(each => isSameName(each.name, name))
   const [initial] = useState<readonly Step[]>(() => macro?.actions.map(stepOf) ?? [{ kind: 'say', text: '' }])
   const [steps, setSteps] = useState(initial)
   const pathOf = (each: string) => `macros/${encodeURIComponent(each)}`

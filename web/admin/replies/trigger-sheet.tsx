@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
 import { replacing } from '../../api/patch.ts'
+import { isSameName } from '../../ui/find-text.ts'
 import { SelectField, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import type { Desk } from '../people/people-data.ts'
@@ -30,7 +31,7 @@ export function TriggerSheet({ trigger, example, others, onClose }: Props) {
   const [when, setWhen] = useState(initialWhen)
   const teams = useResource<Desk>('desk').value?.teams ?? []
   const change = (part: Partial<Trigger>) => setDraft({ ...draft, ...part })
-  const isTaken = others.some(({ name }) => name.toLowerCase() === draft.name.trim().toLowerCase())
+  const isTaken = others.some(({ name }) => isSameName(name, draft.name))
   const frequency = typeof draft.again === 'object' ? 'days' : draft.again
   const save = async () => {
     const { text, enabled, priority, team } = draft

@@ -36,7 +36,10 @@ export function Breakdown({ query, dimension, onDimension, onOpen }: Props) {
   const nameOf = (row: ReportMetrics) => {
     const id = row[dimension] ?? ''
     if (dimension === 'team' && id === NO_TEAM) return t('reports.no_team')
-    if (dimension === 'team') return names.get(id) ?? row.name ?? (hasTeams ? tCondition('step.removed_team') : '…')
+    if (dimension === 'team') {
+      const removed = row.name ? t('reports.removed_agent', { name: row.name }) : tCondition('step.removed_team')
+      return names.get(id) ?? (hasTeams ? removed : '…')
+    }
     return (
       names.get(id) ??
       row.name ??
@@ -136,6 +139,7 @@ function columnsOf(dimension: Dimension, rows: readonly ReportMetrics[], t: Admi
     ],
     ['reports.resolution', row => formatPercentile(row.resolution.p50, row.resolution, t), 'resolution'],
     hasSla && ['reports.breaches', row => formatNumber(slaCount(row, 'breached')), 'breached'],
+    dimension === 'label' && ['reports.labelled', row => formatNumber(row.labelled)],
     dimension === 'team' && ['reports.left', row => formatNumber(row.left), 'left'],
     dimension === 'agent' && ['reports.peak', row => formatNumber(row.presence?.load_max ?? null)],
     ['reports.satisfaction', row => formatPercent(satisfaction(row), t), 'rated'],

@@ -14,8 +14,11 @@ export function useDimensions(): Record<Dimension, ReadonlyMap<string, string>> 
   const t = useWords()
   const teams = useResource<Desk>('desk').value?.teams ?? []
   const labels = useResource<SiteResponse<'Labels'>>('labels').value?.labels ?? []
+  const agents = useResource<SiteResponse<'Agents'>>('agents?include_removed=true').value?.agents ?? []
+  const removed = new Set(agents.filter(each => each.removed).map(({ agent }) => agent))
+  const marked = (agent: string, name: string) => (removed.has(agent) ? t('reports.removed_agent', { name }) : name)
   return {
-    agent: new Map(useNames().map(({ agent, name }) => [agent, name])),
+    agent: new Map(useNames().map(({ agent, name }) => [agent, marked(agent, name)])),
     team: new Map(teams.map(({ team, name }) => [team, name])),
     label: new Map(labels.map(({ label }) => [label, label])),
     channel: new Map(CHANNELS.map(channel => [channel, t(`channel.${channel}`)])),

@@ -16,6 +16,8 @@ import type { Interval } from './trends.tsx'
 
 interface Props {
   query: Query
+  /** The times for the list of conversations, as of the click. */
+  listTimes: () => Query
   /** The reports that can be exported. */
   groupings: readonly (Interval | Dimension)[]
   /** Other controls in the same row. */
@@ -23,7 +25,7 @@ interface Props {
 }
 
 /** Downloads the report or its conversations as CSV, with the page's date range and filter. */
-export function ExportMenu({ query, groupings, children }: Props) {
+export function ExportMenu({ query, listTimes, groupings, children }: Props) {
   const t = useWords()
   const site = useSite()
   const { act, problem, state } = useAction()
@@ -64,7 +66,7 @@ export function ExportMenu({ query, groupings, children }: Props) {
                 </MenuItem>
               ))}
               {site.role !== 'viewer' && (
-                <MenuItem icon={bubble} onPick={() => void download('conversations', 'conversations')}>
+                <MenuItem icon={bubble} onPick={() => void download('conversations', 'conversations', listTimes())}>
                   {t('reports.conversation_list')}
                 </MenuItem>
               )}

@@ -43,3 +43,12 @@ export function periodOf({ first, last }: DateRange, now: number, zone: string):
   const previous = { from: earlier(start), to: earlier(Math.min(end, toWallTime(now, zone))) }
   return { from: fromWallTime(start, zone), to, days, previous }
 }
+
+/**
+ * The times for exporting conversations, which are selected by their last activity. `to` is the end of the last day,
+ * so neither a new message nor a browser's slow clock drops a row.
+ */
+export function wholeDaysOf(choice: Preset | DateRange, now: number, zone: string): { from: number; to: number } {
+  const { first, last } = typeof choice === 'string' ? rangeOf(choice, now, zone) : choice
+  return { from: fromWallTime(startOf(first), zone), to: fromWallTime(startOf(last) + DAY_MS, zone) }
+}

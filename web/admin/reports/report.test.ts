@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { adminSystemsEn } from '../../ui/words/admin-systems-en.ts'
 import { createTranslator } from '../../ui/words.ts'
 import type { AdminTranslator } from '../words.ts'
-import { periodOf, rangeOf } from './period.ts'
+import { periodOf, rangeOf, wholeDaysOf } from './period.ts'
 import { axisTicks, countChats, formatDuration, formatPercentile } from './report.ts'
 
 const t = createTranslator(adminSystemsEn, 'en', 'en-GB') as unknown as AdminTranslator
@@ -65,4 +65,16 @@ it('axis ticks are round numbers', () => {
   expect(axisTicks(0)).toEqual([0])
   expect(axisTicks(7)).toEqual([0, 5])
   expect(axisTicks(171_000, true)).toEqual([0, 60_000, 120_000])
+})
+
+it('exports conversations up to the end of the last day, however long the page has been open', () => {
+  const at = (time: string) => Date.parse(`2026-05-${time}+08:00`)
+  const times = (choice: Parameters<typeof wholeDaysOf>[0], time: string) =>
+    wholeDaysOf(choice, at(time), 'Asia/Shanghai')
+  expect(times('today', '14T10:00')).toEqual({ from: at('14T00:00'), to: at('15T00:00') })
+  expect(times('7', '15T00:01')).toEqual({ from: at('09T00:00'), to: at('16T00:00') })
+  expect(times({ first: '2026-05-02', last: '2026-05-03' }, '14T10:00')).toEqual({
+    from: at('02T00:00'),
+    to: at('04T00:00'),
+  })
 })

@@ -18,6 +18,7 @@ export type ReportMetrics = Override<
     | 'mailbox'
     | 'name'
     | 'left'
+    | 'labelled'
     | 'sla'
     | 'resolution'
     | 'opened'

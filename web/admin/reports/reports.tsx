@@ -1,4 +1,4 @@
-import { useMemo, useState } from 'preact/hooks'
+import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { DeskView } from '../../api/types.ts'
 import { siteZone } from '../../ui/site-days.ts'
 import { SegmentedControl, SelectField, TextField } from '../components/form.tsx'
@@ -22,6 +22,7 @@ import {
   type Preset,
   periodOf,
   rangeOf,
+  wholeDaysOf,
 } from './period.ts'
 import { countChats, type Report, reportPath } from './report.ts'
 import './reports.css'
@@ -37,22 +38,28 @@ export function Reports() {
 
 function ReportsInZone({ zone }: { zone: string }) {
   const t = useWords()
-  const [preset, setPreset] = useState<Preset | 'custom'>('7')
-  const [range, setRange] = useState<DateRange>(() => rangeOf('7', Date.now(), zone))
+  const [choice, setChoice] = useState<Preset | DateRange>('7')
+  const [returns, setReturns] = useState(0)
+  useEffect(() => {
+    const count = () => document.hidden || setReturns(before => before + 1)
+    document.addEventListener('visibilitychange', count)
+    return () => document.removeEventListener('visibilitychange', count)
+  }, [])
   /** `team:t1`, or empty for all conversations. */
   const [filter, setFilter] = useState('')
   const names = useDimensions()
-  const period = useMemo(() => periodOf(range, Date.now(), zone), [range, zone])
+  // The figures are brought up to date with each choice, and when the user returns to the tab.
+  const now = useMemo(Date.now, [choice, filter, returns])
+  const preset = typeof choice === 'string' ? choice : 'custom'
+  const range = typeof choice === 'string' ? rangeOf(choice, now, zone) : choice
+  const period = periodOf(range, now, zone)
   const dimension = DIMENSIONS.find(each => filter.startsWith(`${each}:`))
   const filters = DIMENSIONS.flatMap(each =>
     [...names[each]].map(
       ([id, name]) => [`${each}:${id}`, t('reports.filter_by', { dimension: t(`reports.${each}`), name })] as const,
     ),
   )
-  const pickPreset = (next: Preset | 'custom') => {
-    setPreset(next)
-    if (next !== 'custom') setRange(rangeOf(next, Date.now(), zone))
-  }
+  const pickPreset = (next: Preset | 'custom') => setChoice(next === 'custom' ? range : next)
   const presetName = (each: Preset) =>
     each === 'today' || each === 'yesterday' ? t(`reports.${each}`) : t('reports.days', { n: Number(each) })
   const daysMax = dimension ? DAYS_MAX_BY_DIMENSION : DAYS_MAX
@@ -82,7 +89,7 @@ function ReportsInZone({ zone }: { zone: string }) {
               label={t(`reports.${end}_day`)}
               type="date"
               value={range[end]}
-              onText={date => setRange({ ...range, [end]: date })}
+              onText={date => setChoice({ ...range, [end]: date })}
             />
           ))}
         </div>
@@ -90,6 +97,7 @@ function ReportsInZone({ zone }: { zone: string }) {
       {period && period.days <= daysMax ? (
         <Results
           period={period}
+          choice={choice}
           zone={zone}
           dimension={dimension}
           filter={dimension ? { [dimension]: filter.slice(dimension.length + 1) } : {}}
@@ -105,13 +113,14 @@ function ReportsInZone({ zone }: { zone: string }) {
 
 interface ResultsProps {
   period: Period
+  choice: Preset | DateRange
   zone: string
   /** The dimension that `filter` applies to. */
   dimension: Dimension | undefined
   filter: Readonly<Record<string, string>>
 }
 
-function Results({ period, zone, dimension, filter }: ResultsProps) {
+function Results({ period, choice, zone, dimension, filter }: ResultsProps) {
   const t = useWords()
   const { from, to, days, previous } = period
   const [chosenInterval, chooseInterval] = useState<Interval>('day')
@@ -127,7 +136,11 @@ function Results({ period, zone, dimension, filter }: ResultsProps) {
   const byChannel = useResource<Report>(hasBreakdown ? reportPath({ ...query, group_by: 'channel' }) : null).value
   return (
     <>
-      <ExportMenu query={query} groupings={hasBreakdown ? [interval, ...DIMENSIONS] : [interval]}>
+      <ExportMenu
+        query={query}
+        listTimes={() => wholeDaysOf(choice, Date.now(), zone)}
+        groupings={hasBreakdown ? [interval, ...DIMENSIONS] : [interval]}
+      >
         {days > 1 && days <= DAYS_MAX_BY_HOUR && (
           <SegmentedControl
             label={t('reports.interval')}

@@ -1,5 +1,7 @@
 // Saves a form that needs several requests, so that a failure leaves nothing half saved.
+
 import type { Method } from '../../api/site-api.ts'
+import { isSameName } from '../../ui/find-text.ts'
 import { PartlySaved } from './problem.ts'
 import type { Site } from './site.ts'
 
@@ -34,12 +36,11 @@ export async function allOrNothing<Result>(
 /** Saves an item of a list, and removes it from `oldPath` if it was renamed. A path's query is used only to delete. */
 export function saveRenamed<Result>(site: Site, path: string, oldPath: string | null, body: unknown): Promise<Result> {
   const put = () => site.api.write<Result>('PUT', path.split('?')[0] ?? '', body)
-  const fold = (text: string) => decodeURIComponent(text).toLowerCase()
   return allOrNothing(site, [path.split('/')[0] ?? ''], async undo => {
     const saved = await put()
     if (oldPath === null || oldPath === path) return saved
     // The API ignores case and keeps the first spelling, so an item whose name changes only in case is created again.
-    const isSameItem = fold(oldPath) === fold(path)
+    const isSameItem = isSameName(decodeURIComponent(oldPath), decodeURIComponent(path))
     if (!isSameItem) undo('DELETE', path)
     await site.api.write('DELETE', oldPath)
     if (!isSameItem) return saved

@@ -16,6 +16,7 @@ const row = (from: number, opened: number, wait: number, more = {}) => ({
   opened,
   closed: opened,
   abandoned: Math.round(opened / 48),
+  labelled: opened,
   left: Math.round(opened / 30),
   first_response: times(opened, wait),
   resolution: times(opened, wait * 14),

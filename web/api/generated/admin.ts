@@ -1041,6 +1041,9 @@ export interface components {
         } | {
             about: "archive_unavailable";
             why: string;
+        } | {
+            about: "archive_lost";
+            count: number;
         };
         WarningView: components["schemas"]["Warning"] & {
             node?: string | null;

@@ -797,6 +797,16 @@ export interface components {
             readonly state: components["schemas"]["SessionState"];
             readonly visitor: string;
         };
+        readonly ConversationPane: {
+            readonly conversation?: components["schemas"]["Conversation"] | null;
+            readonly customer?: components["schemas"]["ConversationCustomer"] | null;
+            readonly emails?: components["schemas"]["ConversationEmails"] | null;
+            readonly events: readonly components["schemas"]["SessionEvent"][];
+            readonly missing: readonly components["schemas"]["PanePart"][];
+            readonly presence?: components["schemas"]["OnlineView"] | null;
+            readonly sla?: components["schemas"]["SlaClock"] | null;
+            readonly ticket?: components["schemas"]["PaneTicket"] | null;
+        };
         readonly Conversations: {
             readonly conversations: readonly components["schemas"]["ConversationLine"][];
             readonly next?: string | null;
@@ -983,6 +993,8 @@ export interface components {
             readonly author: string;
             readonly bcc: readonly components["schemas"]["EmailAddressView"][];
             readonly cc: readonly components["schemas"]["EmailAddressView"][];
+            readonly former_addresses?: readonly string[];
+            readonly forwarded_from?: string | null;
             readonly from?: components["schemas"]["EmailAddressView"] | null;
             readonly has_signature: boolean;
             readonly html_url?: string | null;
@@ -1401,6 +1413,7 @@ export interface components {
             readonly identified: boolean;
             readonly labels: readonly string[];
             readonly left_ms?: number;
+            readonly message_ms?: number;
             readonly name?: string | null;
             readonly score?: number | null;
             readonly session: string;
@@ -1418,6 +1431,7 @@ export interface components {
             readonly next?: string | null;
             readonly partial: boolean;
             readonly total?: number | null;
+            readonly unread?: number;
         };
         readonly InvitationView: {
             readonly agent: string;
@@ -1861,6 +1875,11 @@ export interface components {
             readonly conversation?: number | null;
             readonly to?: string | null;
             readonly whole?: boolean;
+        };
+        readonly PanePart: "conversation" | "emails" | "customer" | "ticket" | "sla" | "presence";
+        readonly PaneTicket: {
+            readonly sides: readonly string[];
+            readonly ticket: components["schemas"]["TicketView"];
         };
         readonly ParentBody: {
             readonly parent: string;

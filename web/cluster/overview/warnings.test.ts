@@ -91,6 +91,12 @@ it('stalled encryption and lost alert targets name the cause or the targets', as
   ])
 })
 
+it('lost archive objects are counted', async () => {
+  const causes: WarningCause[] = [{ node: 'n2', text: 'a', about: 'archive_lost', count: 3 }]
+  const shown = warningsOf({ warnings: ['a'], causes }, await loadClusterTranslator('en'))
+  expect(shown[0]?.text).toMatch(/^n2 found objects missing from the archive \(3\)/)
+})
+
 it('a copy shows its progress, and its replica does not count toward a quorum', async () => {
   const cluster = new FakeCluster()
   cluster.startCopy()

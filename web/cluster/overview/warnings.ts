@@ -75,6 +75,8 @@ function describeCause(cause: WarningCause, t: ClusterTranslator): string | unde
       return t('warning.archive_key_missing', { node, nodes: joinWithAnd(t, cause.nodes) })
     case 'archive_unavailable':
       return t('warning.archive_unavailable', { node, why: cause.why })
+    case 'archive_lost':
+      return t('warning.archive_lost', { node, total: cause.count })
     case 'encryption_stalled':
       return t('warning.encryption_stalled', { node, why: cause.why })
     case 'alert_targets':

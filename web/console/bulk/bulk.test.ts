@@ -5,7 +5,7 @@ import { Desk } from '../desk/desk.ts'
 import { Lists } from '../desk/lists.ts'
 import { Screen } from '../screen.ts'
 import { FakeSite, ticketRules } from '../testing/fake-site.ts'
-import { CONCURRENCY, runBulk, runnerOf } from './runner.ts'
+import { CONCURRENCY, eligibleFor, runBulk, runnerOf } from './runner.ts'
 
 let site: FakeSite
 let screen: Screen
@@ -137,7 +137,7 @@ test("a short rate limit pauses for a second, which leaves room for the agent's 
   expect(runnerOf(screen).state.job).toMatchObject({ status: 'ended', succeeded: 20, failures: [] })
 })
 
-test('failures are listed with their reasons, and can be retried', async () => {
+test('failures are listed with their reasons, and temporary ones can be retried', async () => {
   await openQueue(3)
   await selectAll()
   intercept = url => {
@@ -153,16 +153,16 @@ test('failures are listed with their reasons, and can be retried', async () => {
   intercept = () => undefined
   runnerOf(screen).retryFailed()
   await advanceTime(100)
-  expect([...site.sessions.values()].map(({ view }) => view.labels)).toEqual([['spam'], ['spam'], ['spam']])
+  expect([...site.sessions.values()].map(({ view }) => view.labels)).toEqual([[], ['spam'], ['spam']])
+  screen.openView('all')
+  await advanceTime(100)
+  expect(runnerOf(screen).state.job).toBeNull()
 })
 
 test('an agent can take queued conversations, but cannot resolve them', async () => {
   await openQueue(2, 'agent')
   await selectAll()
-  runBulk(screen, { kind: 'resolve' })
-  await advanceTime(100)
-  expect(runnerOf(screen).state.job?.failures.map(({ reason }) => reason)).toEqual(['not_yours', 'not_yours'])
-  await selectAll()
+  expect([eligibleFor(screen, 'resolve'), eligibleFor(screen, 'transfer')]).toEqual([[], ['s0', 's1']])
   runBulk(screen, { kind: 'transfer', to: { agent: 'a1' } })
   await advanceTime(500)
   expect(screen.desk.state.mine).toHaveLength(2)
@@ -204,4 +204,26 @@ test("an agent takes over a teammate's tickets", async () => {
   runBulk(screen, { kind: 'transfer', to: { agent: 'a1' } })
   await advanceTime(1000)
   expect([...site.sessions.values()].map(({ view }) => view.agent)).toEqual(['a1', 'a1', 'a1'])
+})
+
+test.each([
+  [{ kind: 'transfer', to: { agent: 'a2' } }, 'transfer'],
+  [{ kind: 'transfer', to: {} }, 'transfer'],
+  [{ kind: 'snooze', until: 1_900_000_100_000 }, 'events'],
+] as const)('an agent applies %j to their snoozed tickets', async (action, route) => {
+  await openTicketQueue()
+  await selectAll()
+  runBulk(screen, { kind: 'snooze', until: 1_900_000_000_000 })
+  await advanceTime(1000)
+  screen.openView('snoozed')
+  await advanceTime(1000)
+  await selectAll()
+  const routes: (string | undefined)[] = []
+  intercept = url => {
+    routes.push(url.split('/').at(-1))
+    return Response.json({})
+  }
+  runBulk(screen, action)
+  await advanceTime(1000)
+  expect(routes).toEqual([route, route, route])
 })

@@ -7,7 +7,7 @@ import { close } from '../../ui/icons.ts'
 import type { Option } from '../../ui/picker.tsx'
 import { useStore } from '../../ui/store.ts'
 import { sanitizeName } from '../../ui/text.ts'
-import { isTicket } from '../desk/ownership.ts'
+import { hasContent } from '../desk/drafts.ts'
 import { newLabel } from '../dialogs/labels.tsx'
 import { Modal, Picker } from '../dialogs/picker.tsx'
 import { SnoozePicker } from '../dialogs/snooze.tsx'
@@ -15,20 +15,34 @@ import { RecipientPicker } from '../dialogs/transfer.tsx'
 import { useDialogWords } from '../dialogs/words.ts'
 import { LabelDot } from '../label-dot.tsx'
 import { useScreen } from '../use-screen.ts'
-import { runBulk } from './runner.ts'
+import { type BulkAction, eligibleFor, runBulk } from './runner.ts'
 import './panel.css'
 
-const useCount = () => ({ n: useStore(useScreen().selection).sessions.size })
+function useCount(kind: BulkAction['kind']) {
+  const screen = useScreen()
+  useStore(screen.selection)
+  return { n: eligibleFor(screen, kind).length }
+}
 
 /** A bulk resolve has no Undo, so it asks first. */
 export function BulkResolve() {
   const t = useDialogWords()
   const screen = useScreen()
-  const title = t('bulk.confirm_resolve', useCount())
+  const sessions = eligibleFor(screen, 'resolve')
+  const skipped = useStore(screen.selection).sessions.size - sessions.length
+  const drafts = sessions.filter(session => hasContent(screen.desk.drafts.get(session))).length
+  const eligible = new Set(sessions)
+  const hasChats = screen.lists.state.entries.some(
+    ({ session, row }) => eligible.has(session) && row?.channel !== 'email',
+  )
+  const title = t('bulk.confirm_resolve', { n: sessions.length })
   return (
     <Modal label={title} class="bulk-confirm">
       <h2>{title}</h2>
-      <p>{t('bulk.resolve_warning')}</p>
+      {drafts > 0 && <p>{t('bulk.resolve_drafts', { n: drafts })}</p>}
+      {skipped > 0 && <p>{t('bulk.skipped', { n: skipped })}</p>}
+      {hasChats && <p>{t('bulk.resolve_warning')}</p>}
+      <p>{t('bulk.resolve_reopen')}</p>
       <footer>
         <button type="button" class="btn" onClick={() => screen.open(null)}>
           {t('bulk.cancel')}
@@ -43,8 +57,8 @@ export function BulkResolve() {
 
 export function BulkAssign() {
   const screen = useScreen()
-  const label = useDialogWords()('bulk.confirm_assign', useCount())
-  const areTickets = [...screen.selection.state.sessions].every(session => isTicket(screen.lists.row(session)))
+  const label = useDialogWords()('bulk.confirm_assign', useCount('transfer'))
+  const { areTickets } = screen.selection
   return (
     <RecipientPicker
       label={label}
@@ -58,7 +72,7 @@ export function BulkAssign() {
 
 export function BulkSnooze() {
   const screen = useScreen()
-  const label = useDialogWords()('bulk.confirm_snooze', useCount())
+  const label = useDialogWords()('bulk.confirm_snooze', useCount('snooze'))
   return <SnoozePicker label={label} onPick={until => runBulk(screen, { kind: 'snooze', until })} />
 }
 
@@ -81,7 +95,7 @@ export function BulkLabel() {
   return (
     <Picker
       isNarrow
-      label={t('bulk.confirm_label', useCount())}
+      label={t('bulk.confirm_label', useCount('label'))}
       icon={tag}
       query={query}
       onQuery={setQuery}

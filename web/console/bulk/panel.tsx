@@ -5,11 +5,16 @@ import { useStore } from '../../ui/store.ts'
 import { BULK_COMMANDS } from '../commands.ts'
 import { useDialogWords } from '../dialogs/words.ts'
 import { useScreen } from '../use-screen.ts'
-import { type BulkJob, runnerOf } from './runner.ts'
+import { type BulkAction, type BulkJob, eligibleFor, isRetryable, runnerOf } from './runner.ts'
 import { SELECTION_MAX } from './selection.ts'
 import './panel.css'
 
 const FAILURES_SHOWN_MAX = 200
+const KINDS: Record<string, BulkAction['kind']> = {
+  'bulk.resolve': 'resolve',
+  'bulk.assign': 'transfer',
+  'bulk.snooze': 'snooze',
+}
 
 /**
  * Shows the actions for the checked conversations, and the progress of the last action. It is below the list, so that
@@ -33,6 +38,7 @@ function Actions() {
   const { selection } = screen
   const { sessions, all } = useStore(selection)
   const { total } = useStore(screen.lists)
+  const commands = BULK_COMMANDS.filter(({ name }) => eligibleFor(screen, KINDS[name] ?? 'label').length > 0)
   const hasMore = sessions.size < Math.min(total, SELECTION_MAX) && all !== 'loading' && all !== 'selected'
   return (
     <section class="bulk" aria-label={t('bulk.title')}>
@@ -51,7 +57,7 @@ function Actions() {
       {all === 'failed' && <p role="alert">{t('bulk.partial')}</p>}
       {sessions.size === SELECTION_MAX && <p>{t('bulk.limit', { n: SELECTION_MAX })}</p>}
       <div class="bulk-actions">
-        {BULK_COMMANDS.map(({ name, label, icon, key, run }) => (
+        {commands.map(({ name, label, icon, key, run }) => (
           <button
             type="button"
             key={name}
@@ -136,9 +142,11 @@ function Failures({ failures }: Pick<BulkJob, 'failures'>) {
         ))}
         {failures.length > FAILURES_SHOWN_MAX && <li>{t('bulk.more', { n: failures.length - FAILURES_SHOWN_MAX })}</li>}
       </ul>
-      <button type="button" class="btn small" onClick={() => runnerOf(screen).retryFailed()}>
-        {t('bulk.retry')}
-      </button>
+      {failures.some(isRetryable) && (
+        <button type="button" class="btn small" onClick={() => runnerOf(screen).retryFailed()}>
+          {t('bulk.retry')}
+        </button>
+      )}
     </>
   )
 }

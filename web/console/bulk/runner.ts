@@ -48,18 +48,41 @@ export interface BulkJob {
   failures: readonly Failure[]
 }
 
-/** Applies the action to the checked conversations. */
+/** Only these can succeed when they are sent again. */
+export const isRetryable = ({ reason }: Failure) => reason === 'network'
+
+/** The checked conversations, without those whose rows show that the agent cannot apply this action to them. */
+export function eligibleFor(screen: Screen, kind: BulkAction['kind']): string[] {
+  const { me, site } = screen.desk.state
+  const rows = new Map(screen.lists.state.entries.map(({ session, row }) => [session, row]))
+  return [...screen.selection.state.sessions].filter(session => {
+    const row = rows.get(session)
+    if (!row || kind === 'label') return true
+    // A teammate's conversation may be taken over.
+    return kind === 'transfer' ? row.state !== 'closed' : canChange(kind, row, me) || isClaimable(site, row)
+  })
+}
+
+/** Applies the action to the eligible conversations. */
 export function runBulk(screen: Screen, action: BulkAction): void {
-  const { state, filters, checkedAt } = screen.selection
+  const { filters, checkedAt } = screen.selection
   screen.open(null)
-  void runnerOf(screen).run(action, [...state.sessions], filters, checkedAt)
+  void runnerOf(screen).run(action, eligibleFor(screen, action.kind), filters, checkedAt)
   // Labeling leaves the conversations in the list, and is often followed by another action.
   if (action.kind !== 'label') screen.selection.clear()
 }
 
 export function runnerOf(screen: Screen): BulkRunner {
-  screen.bulk ??= new BulkRunner(screen.desk)
-  return screen.bulk
+  if (screen.bulk) return screen.bulk
+  const runner = new BulkRunner(screen.desk)
+  let { view } = screen.lists.state
+  // The result belongs to the list in which it appeared.
+  screen.lists.subscribe(next => {
+    if (next.view !== view) runner.dismiss()
+    view = next.view
+  })
+  screen.bulk = runner
+  return runner
 }
 
 export class BulkRunner extends Observable<{ job: BulkJob | null }> {
@@ -105,7 +128,7 @@ export class BulkRunner extends Observable<{ job: BulkJob | null }> {
   retryFailed(): void {
     const { job } = this.#state
     if (!job) return
-    const sessions = job.failures.map(({ session }) => session)
+    const sessions = job.failures.filter(isRetryable).map(({ session }) => session)
     void this.run(job.action, sessions, job.filters, this.#checkedAt)
   }
 
@@ -185,9 +208,8 @@ export class BulkRunner extends Observable<{ job: BulkJob | null }> {
     const { agent, team } = action.to
     const transfer: Write = ['transfer', action.to]
     if (agent) return isSupervisor(me.role) ? [transfer] : [...claim, transfer]
-    // Only an assigned conversation can move to a team or to the queue.
     if (team && canClaim) return [take, transfer]
-    return state === 'waiting' || state === 'snoozed' ? 'unassigned' : [transfer]
+    return state === 'waiting' && !team ? 'unassigned' : [transfer]
   }
 
   /**

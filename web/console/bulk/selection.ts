@@ -4,6 +4,7 @@ import type { InboxPage } from '../../api/types.ts'
 import { Observable } from '../../protocol/observable.ts'
 import type { Desk } from '../desk/desk.ts'
 import type { Lists } from '../desk/lists.ts'
+import { isTicket } from '../desk/ownership.ts'
 import { type Filters, filtersOf, isSearch, queryOf } from '../desk/views.ts'
 
 export const SELECTION_MAX = 10_000
@@ -20,6 +21,8 @@ export class Selection extends Observable<SelectionState> {
   #lists: Lists
   #state: SelectionState = { sessions: new Set(), all: null }
   #anchor: string | null = null
+  /** The tickets that "Select all" has found in pages which the list has not loaded. */
+  #tickets = new Set<string>()
   #checkedAt: ReadonlyMap<string, number> = new Map()
 
   constructor(desk: Desk, lists: Lists) {
@@ -46,6 +49,10 @@ export class Selection extends Observable<SelectionState> {
   /** When each conversation was checked, by the server's clock. */
   get checkedAt(): ReadonlyMap<string, number> {
     return this.#checkedAt
+  }
+
+  get areTickets(): boolean {
+    return [...this.#state.sessions].every(session => this.#tickets.has(session) || isTicket(this.#lists.row(session)))
   }
 
   get isAvailable(): boolean {
@@ -94,6 +101,7 @@ export class Selection extends Observable<SelectionState> {
       if (this.#state !== before) return
       if (!page) return this.#set(sessions, 'failed')
       for (const { session } of page.lines) if (sessions.size < SELECTION_MAX) sessions.add(session)
+      for (const line of page.lines) if (isTicket(line)) this.#tickets.add(line.session)
       isPartial ||= page.partial
       next = page.next
       this.#set(new Set(sessions), 'loading')
@@ -102,6 +110,7 @@ export class Selection extends Observable<SelectionState> {
   }
 
   clear(): void {
+    this.#tickets.clear()
     this.#anchor = null
     if (this.#state.sessions.size > 0) this.#set(new Set())
   }

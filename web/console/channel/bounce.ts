@@ -9,16 +9,12 @@ export function bounceOf({ outbound, resentAfter }: Pick<MessageItem, 'outbound'
   return recipients ? { recipients, cause: isPartial ? causes.join('; ') : outbound?.detail } : null
 }
 
-/** The node's note about a corrected address. */
-export const ADDRESS_CHANGE = /^The customer's address was changed from (?<before>\S+) to (?<after>\S+)\.$/
-
-/** The node readdresses a failed email when the customer's address is corrected. Returns the addresses that failed. */
-export function addressesAtFailure(item: MessageItem, addresses: readonly string[], items: readonly TimelineItem[]) {
-  return items.reduceRight((later, each) => {
-    if (each.kind !== 'note' || each.from !== 'system' || each.at <= (item.failedAt ?? Infinity)) return later
-    const { before, after } = ADDRESS_CHANGE.exec(each.text)?.groups ?? {}
-    return before && !later.includes(before) ? later.map(address => (address === after ? before : address)) : later
-  }, addresses)
+/** The recipients of a failed email when it failed, and those of a resend. `former` are the customer's earlier addresses. */
+export function recipientsOfFailure(addresses: readonly string[], former: readonly string[], customer = '') {
+  const [first] = former
+  if (!first || !customer) return { failed: addresses, next: addresses }
+  const next = [...new Set(addresses.map(address => (former.includes(address) ? customer : address)))]
+  return { failed: addresses.includes(first) ? addresses : next.map(each => (each === customer ? first : each)), next }
 }
 
 /** Whether a later reply was sent or is being sent. It may be an edited copy of `item`. */

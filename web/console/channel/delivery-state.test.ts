@@ -35,14 +35,17 @@ const propsIn = (children: ComponentChildren): Props[] =>
   })
 
 const outbound = { state: 'failed', reason: 'unreachable', detail: '550' }
-const item = { kind: 'message', from: 'agent', seq: 2, at: 10, failedAt: 20, outbound }
+const item = { kind: 'message', from: 'agent', seq: 2, at: 10, outbound }
 const RESEND = 'delivery.resend_to sun@gmail.example'
 
-function card(...later: object[]) {
+function card(later: object[] = [], to = 'sun@gmail.example', former_addresses: string[] = []) {
   hooks.values = []
   const resend = vi.fn(async () => {})
-  const conversation = { state: { view: { channel: 'email' }, items: [item, ...later] }, resend }
-  const props = { item, conversation, link: {}, email: { to: [{ address: 'sun@gmail.example' }] } }
+  const conversation = {
+    state: { view: { channel: 'email', link: { address: 'sun@gmail.example' } }, items: [item, ...later] },
+    resend,
+  }
+  const props = { item, conversation, link: {}, email: { to: [{ address: to }], former_addresses } }
   const find = (label: string) => {
     hooks.next = 0
     const shown = propsIn(DeliveryState(props as unknown as Parameters<typeof DeliveryState>[0]))
@@ -52,7 +55,7 @@ function card(...later: object[]) {
 }
 
 it('asks before it resends an email that a later reply may have replaced', () => {
-  const { resend, find } = card({ ...item, seq: 5, outbound: { state: 'sent' } })
+  const { resend, find } = card([{ ...item, seq: 5, outbound: { state: 'sent' } }])
   find(RESEND)?.onClick?.()
   expect(resend).not.toHaveBeenCalled()
   find('delivery.resend_anyway')?.onClick?.()
@@ -60,16 +63,19 @@ it('asks before it resends an email that a later reply may have replaced', () =>
 })
 
 it('resends at once if later replies have failed or were undone', () => {
-  const { resend, find } = card({ ...item, seq: 5 }, { ...item, seq: 7, outbound: undefined, isRecalled: true })
+  const { resend, find } = card([
+    { ...item, seq: 5 },
+    { ...item, seq: 7, outbound: undefined, isRecalled: true },
+  ])
   find(RESEND)?.onClick?.()
   expect(resend).toHaveBeenCalledOnce()
 })
 
-it('names the address that bounced if it was corrected after the failure', () => {
-  const text = "The customer's address was changed from sun@gmial.example to sun@gmail.example."
-  const { find } = card({ kind: 'note', from: 'system', at: 30, text })
+// A new address changes the email's headers at once, and a new customer only when it is resent.
+it.each(['sun@gmail.example', 'sun@gmial.example'])('names the bounced and the corrected address of %s', to => {
+  const { find } = card([], to, ['sun@gmial.example'])
   for (const label of ['delivery.failed_for sun@gmial.example', 'delivery.corrected', RESEND])
     expect(find(label)).toBeDefined()
   expect(find('delivery.unreachable_email')).toBeUndefined()
-  expect(card({ kind: 'note', from: 'system', at: 15, text }).find('delivery.unreachable_email')).toBeDefined()
+  expect(card([], to).find('delivery.unreachable_email')).toBeDefined()
 })

@@ -7,7 +7,7 @@ import { RECIPIENT_FIELDS } from '../desk/envelope.ts'
 import type { MessageItem } from '../desk/timeline.ts'
 import type { Email } from '../email-cards/emails.ts'
 import { useDesk } from '../use-screen.ts'
-import { addressesAtFailure, bounceOf, hasLaterReply, serverResponseOf } from './bounce.ts'
+import { bounceOf, hasLaterReply, recipientsOfFailure, serverResponseOf } from './bounce.ts'
 import { EditButton } from './edit-button.tsx'
 import { windowState } from './limits.ts'
 import { QueuedEmail } from './queued-email.tsx'
@@ -65,7 +65,7 @@ function Failure({ item, conversation, link, email, canEdit }: DeliveryStateProp
   const { me } = useDesk()
   const [isRefused, setRefused] = useState(false)
   const [isAsking, setAsking] = useState(false)
-  const { view, items } = conversation.state
+  const { view } = conversation.state
   const isEmail = view?.channel === 'email'
   const reason = REASONS.find(each => each === outbound?.reason) ?? 'other'
   const isBadAddress = reason === 'unreachable' && isEmail
@@ -75,8 +75,9 @@ function Failure({ item, conversation, link, email, canEdit }: DeliveryStateProp
   const canResend = isOpen && seq !== null && me.role !== 'viewer' && !isFromMailProgram
   const bounce = bounceOf(item)
   const recipients = RECIPIENT_FIELDS.flatMap(field => email?.[field] ?? []).map(each => each.address)
-  const address = bounce?.recipients ?? recipients.join(', ')
-  const failedFor = bounce?.recipients ?? addressesAtFailure(item, recipients, items).join(', ')
+  const { failed, next } = recipientsOfFailure(recipients, email?.former_addresses ?? [], view?.link?.address)
+  const address = bounce?.recipients ?? next.join(', ')
+  const failedFor = bounce?.recipients ?? failed.join(', ')
   const isCorrected = failedFor !== address
   const hasDetail = ['other', 'unreachable'].includes(reason)
   const detail = serverResponseOf((bounce ? bounce.cause : hasDetail && outbound?.detail) || '')

@@ -1,5 +1,5 @@
 import { createPortal } from 'preact'
-import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { EmailEnvelope } from '../../protocol/frames.ts'
 import { eyeOff } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
@@ -8,10 +8,10 @@ import { Markdown } from '../../ui/markdown.tsx'
 import { personName, shortName } from '../../ui/names.ts'
 import { useStore } from '../../ui/store.ts'
 import type { ComposerState } from '../conversation/use-composer-state.ts'
+import { usePart } from '../conversation/use-part.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import { isReplyStarted } from '../desk/drafts.ts'
 import { envelopeProblem, RECIPIENT_FIELDS } from '../desk/envelope.ts'
-import { loadEmails } from '../email-cards/emails.ts'
 import { useScreen } from '../use-screen.ts'
 import { emailAt, hintsOf, noticeOf, quotationOf, readdress, replyOf, subjectOf } from './audience.ts'
 import type { ThreadEmails } from './email-drafts.ts'
@@ -21,7 +21,6 @@ import { usePastedScreenshots } from './screenshots.ts'
 import { SenderRow } from './sender-row.tsx'
 import { useChannelWords } from './words.ts'
 
-const RETRY_MS = 3000
 export const SUBJECT_MAX = 250
 /** The files of one email. The node sends the rest as links. */
 export const ATTACHED_BYTES_MAX = 17 << 20
@@ -68,12 +67,11 @@ export function EmailFields({ conversation, composer, name, statusSlot, onType }
   }
   const received = conversation.state.items.filter(item => item.kind === 'message' && item.from === 'visitor')
   const incoming = received.at(-1)
-  useChange(conversation.state.view?.link?.address, () => composer.selectTarget(null))
-  useChange(incoming?.seq, () => isOpen || composer.target || drafts.resetIfEmpty(session))
+  useChange(incoming?.seq, () => isOpen || draft.quoted || drafts.resetIfEmpty(session))
   const lacksRecipient = draft.envelope?.to?.length === 0
   useLayoutEffect(() => setOpen(wasOpen => wasOpen || lacksRecipient), [lacksRecipient])
   useLayoutEffect(() => {
-    // Another tab shares the draft, but does not know which email the agent chose here.
+    // Another tab shares the draft, but may not have loaded the email that the agent chose here.
     if (reply && !draft.audience && isReplyStarted(draft) && document.hasFocus())
       drafts.setAudience(session, reply.audience)
   })
@@ -277,25 +275,10 @@ function useChange(value: unknown, onChange: () => void) {
   }, [value])
 }
 
-/** Loads the emails of the whole log, and again after each event. Those of an earlier customer are never returned. */
-function useThreadEmails({ session, head, state }: Conversation): ThreadEmails | null {
-  const first = state.items[0]?.seq ?? 1
-  const key = `${session} ${state.view?.link?.address}`
-  const { api } = useScreen().desk
-  const [loaded, setLoaded] = useState<{ key: string; emails: ThreadEmails } | null>(null)
-  useEffect(() => {
-    let isCurrent = true
-    const load = () => {
-      if (!isCurrent) return
-      loadEmails(api, session, first).then(
-        emails => isCurrent && setLoaded({ key, emails }),
-        () => setTimeout(load, RETRY_MS),
-      )
-    }
-    load()
-    return () => {
-      isCurrent = false
-    }
-  }, [api, key, head, first])
-  return loaded?.key === key ? loaded.emails : null
+/** The emails of the whole log. Those of an earlier customer are never returned. */
+function useThreadEmails(conversation: Conversation): ThreadEmails | null {
+  useStore(conversation)
+  usePart(conversation.session, 'emails')
+  const { emails, view } = conversation.state
+  return emails && emails.address === view?.link?.address ? emails : null
 }

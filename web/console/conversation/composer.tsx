@@ -188,7 +188,11 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
       replies?.close()
       assist.cancel()
     }
-    if (suggestions && suggestions.choices.length > 0) {
+    if (suggestions?.kind === 'macro' && suggestions.choices.length === 0) {
+      // The command is mistyped, or the macros are loading. It can be sent as text once the list is closed.
+      if (event.key === 'Escape') suggestions.close()
+      else if (!isSendKey(event) && !handleFormatKey(event, isEmail)) return
+    } else if (suggestions && suggestions.choices.length > 0) {
       const step = { ArrowDown: 1, ArrowUp: -1 }[event.key]
       const choice = suggestions.choices[suggestions.at]
       if (step) suggestions.move(step)

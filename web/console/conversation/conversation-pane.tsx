@@ -1,10 +1,9 @@
-import { useCallback, useEffect, useState } from 'preact/hooks'
+import { useCallback, useEffect, useLayoutEffect, useState } from 'preact/hooks'
 import { check, moon, more, pen, save, undo } from '../../ui/action-icons.ts'
 import { eye, inbox, pass, person, tag } from '../../ui/console-icons.ts'
 import { type ConsoleKey, useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { back, desk as deskIcon } from '../../ui/icons.ts'
-import { findLast } from '../../ui/list.ts'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { visitorName } from '../../ui/names.ts'
 import { useStore } from '../../ui/store.ts'
@@ -26,18 +25,25 @@ import {
   EncryptionBanner,
   FollowSignIn,
   LinkedConversations,
+  Log,
   MergedBanner,
   ResolvedLine,
   SideComposer,
   SlaTag,
+  SourceDraft,
   TicketFacts,
   TypingTeammate,
   usePreload,
 } from './lazy-parts.ts'
-import { Log } from './log.tsx'
+// The log loads later, but its styles must come before the pane's.
+import '../../ui/message-log.css'
+import './log.css'
+import '../../ui/file-view.css'
 import './conversation.css'
 import { rowFromConversation } from '../desk/inbox-row.ts'
 import type { MessageTarget } from './use-found-message.ts'
+import { earlierHistories } from './use-histories.ts'
+import { usePart } from './use-part.ts'
 import { useLinks, useTicket } from './use-ticket.ts'
 
 const ACTION_ERRORS: Record<string, ConsoleKey> = {
@@ -60,7 +66,7 @@ export function ConversationPane({ session, target = null }: { session: string; 
   const { actionError, side, claimedSession, undo: undoable } = useStore(screen)
   // A phone hides the list with its undo row. An email that was just sent in this conversation has its own Undo.
   const showsUndo = undoable && isPhone() && (undoable.session !== session || undoable.emailAfter === undefined)
-  const { me, site } = useDesk()
+  const { me, site, hasSla } = useDesk()
   const isViewer = me.role === 'viewer'
   const device = useStore(screen.desk.encryption)
   const isLocked = device.keyring.size === 0 && state.isEncrypted === true
@@ -73,8 +79,9 @@ export function ConversationPane({ session, target = null }: { session: string; 
   const row = state.view ? rowFromConversation(state.view, []) : screen.lists.row(session)
   const name = visitorName(row, session, t)
   const ticket = useTicket(row)
-  const links = useLinks(ticket)
+  const links = useLinks(conversation, ticket)
   const mergeTarget = state.view?.state === 'closed' && ticket?.merge_target
+  const sources = [...(ticket?.merge_sources ?? []), ...earlierHistories(state.items).map(each => each.session)]
   const isEmail = row?.channel === 'email'
   const isResolvedEmail = isEmail && state.view?.state === 'closed' && state.view.head > 0 && !mergeTarget
   const hasBanner = !isResolvedEmail && !(isEmail && row.state === 'waiting')
@@ -83,15 +90,18 @@ export function ConversationPane({ session, target = null }: { session: string; 
   const openCanned = useCallback((text?: string) => setCanned({ text }), [])
 
   usePreload()
-  useEffect(() => void conversation.refresh().then(() => setCached(false)), [conversation])
-  const sender = senderKey(state)
+  // The side panel and the deadline may render later, so their parts are requested here.
+  usePart(session, 'customer')
+  usePart(session, 'ticket')
+  usePart(session, 'presence')
+  usePart(session, 'sla', hasSla)
+  useLayoutEffect(() => void conversation.refresh().then(() => setCached(false)), [conversation])
   useEffect(() => {
-    const load = () => void (sender && conversation.loadCustomer())
-    load()
+    const load = () => void conversation.pane.reload('customer')
     // A change to a linked customer sends no event here, and the agent may have just made one in the shop or CRM.
     window.addEventListener('focus', load)
     return () => window.removeEventListener('focus', load)
-  }, [conversation, sender])
+  }, [conversation])
   useEffect(() => {
     const read = () => {
       if (!document.hidden) conversation.markRead()
@@ -171,6 +181,7 @@ export function ConversationPane({ session, target = null }: { session: string; 
         <p class="empty">{t('empty.not_found')}</p>
       ) : (
         <Log
+          until={<div class="log-frame" />}
           conversation={conversation}
           state={state}
           name={name}
@@ -182,6 +193,7 @@ export function ConversationPane({ session, target = null }: { session: string; 
       {isResolvedEmail && <ResolvedLine state={state} />}
       {isEmail && <TypingTeammate session={session} />}
       {isViewer && <p class="banner read-only">{t('conversation.read_only')}</p>}
+      {!side && !isViewer && sources.map(source => <SourceDraft key={source} source={source} target={session} />)}
       {side && <SideComposer key={JSON.stringify(side)} conversation={conversation} name={name} side={side} />}
       {!side && !isViewer && isKnown && !isLocked && !state.isNotFound && (
         <Composer conversation={conversation} state={state} name={name} onCanned={openCanned} />
@@ -189,14 +201,6 @@ export function ConversationPane({ session, target = null }: { session: string; 
       {canned && <CannedDialog text={canned.text} onClose={() => setCanned(null)} />}
     </main>
   )
-}
-
-/** Changes whenever the conversation's customer may have changed. Each email is verified by itself. */
-function senderKey({ view, items }: ConversationState): string | null {
-  if (!view) return null
-  const email = view.channel === 'email' && findLast(items, item => item.kind === 'message' && item.from === 'visitor')
-  const { attributes, facts, customer_name, link } = view
-  return JSON.stringify([attributes.visitor, facts, customer_name, link?.address, email ? email.seq : null])
 }
 
 function TeamTag({ session }: { session: string }) {
@@ -312,7 +316,7 @@ function ConversationActions({ state, hasOwnerButton, hasReopenButton }: Actions
         </button>
       )}
       {can('resolve') && (
-        <button type="button" class="btn" title="E" onClick={() => screen.resolve()}>
+        <button type="button" class="btn" title="E" onClick={() => screen.resolve(true)}>
           <Icon path={check} size={16} />
           <span class="button-label">{t('action.resolve')}</span>
         </button>

@@ -4,6 +4,7 @@ import { loadPinyin } from './suggest.ts'
 
 export const EmojiPicker = lazy(() => import('../../ui/emoji-picker.tsx').then(file => file.EmojiPicker))
 export const CannedDialog = lazy(() => import('./canned-dialog.tsx').then(file => file.CannedDialog))
+export const Log = lazy(() => import('./log.tsx').then(file => file.Log))
 export const NoteForm = lazy(() => import('./note-form.tsx').then(file => file.NoteForm))
 export const ReplyEmail = lazy(() => import('../reply-email/reply-email.tsx').then(file => file.ReplyEmail))
 export const SlaTag = lazy(() => import('./sla-tag.tsx').then(file => file.SlaTag))
@@ -33,6 +34,7 @@ const mergedParts = () => import('../tickets/merged.tsx')
 export const MergedBanner = lazy(() => mergedParts().then(file => file.MergedBanner))
 export const MergedHistory = lazy(() => mergedParts().then(file => file.MergedHistory))
 export const MergedReply = lazy(() => mergedParts().then(file => file.MergedReply))
+export const SourceDraft = lazy(() => mergedParts().then(file => file.SourceDraft))
 
 const emailParts = () => import('../email-cards/parts.ts')
 export const AlwaysAllowed = lazy(() => emailParts().then(file => file.AlwaysAllowed))

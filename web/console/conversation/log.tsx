@@ -37,7 +37,7 @@ export function Log(props: LogProps) {
   const { me } = useDesk()
   const { items, visitorDraft, botDraft } = state
   const screen = useScreen()
-  const emails = useEmails(screen.desk.api, state)
+  const emails = useEmails(state)
   const histories = useHistories(state, props.sides)
   const isSide = screen.desk.tickets.get(state.session)?.side === true
   const last = items.at(-1)

@@ -7,6 +7,7 @@ import { isComposing, isSendKey } from '../../ui/keys.ts'
 import { byteLength } from '../../ui/sizes.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import type { MessageItem } from '../desk/timeline.ts'
+import { useScreen } from '../use-screen.ts'
 import { addedMentions } from './mentions.ts'
 import { type PartKey, usePartWords } from './part-words.ts'
 
@@ -14,18 +15,23 @@ interface NoteFormProps {
   item: MessageItem
   conversation: Conversation
   people: readonly Person[]
+  draftKey: string
   isEdit: boolean
   onDone: () => void
 }
 
 /** Edits the note, or confirms its deletion. It stays open if the change is rejected. */
-export function NoteForm({ item, conversation, people, isEdit, onDone }: NoteFormProps) {
+export function NoteForm({ item, conversation, people, draftKey, isEdit, onDone }: NoteFormProps) {
   const t = usePartWords()
+  const { drafts } = useScreen().desk
+  const [restored] = useState(drafts.get(draftKey).edit?.text)
   const field = useRef<HTMLTextAreaElement>(null)
   const cancel = useRef<HTMLButtonElement>(null)
   const [problem, setProblem] = useState<PartKey | null>(null)
   useLayoutEffect(() => {
     autosize(field.current)
+    // A restored edit leaves the focus where it is.
+    if (restored !== undefined) return
     field.current?.setSelectionRange(item.text.length, item.text.length)
     // The menu returns the focus to its button first.
     const timer = setTimeout(() => (field.current ?? cancel.current)?.focus())
@@ -69,8 +75,11 @@ export function NoteForm({ item, conversation, people, isEdit, onDone }: NoteFor
           class="input"
           dir="auto"
           aria-label={t('note.edit')}
-          defaultValue={item.text}
-          onInput={event => autosize(event.currentTarget)}
+          defaultValue={restored ?? item.text}
+          onInput={({ currentTarget }) => {
+            autosize(currentTarget)
+            drafts.setEdit(draftKey, { seq: item.seq ?? 0, text: currentTarget.value })
+          }}
           onKeyDown={event => {
             if (isSendKey(event)) submit()
             else if (isComposing(event) || !handleFormatKey(event)) return

@@ -10,6 +10,7 @@ import { SendFailure } from '../../ui/send-failure.tsx'
 import { AgentAvatar } from '../agent-avatar.tsx'
 import type { Conversation } from '../desk/conversation.ts'
 import type { MessageItem } from '../desk/timeline.ts'
+import { useScreen } from '../use-screen.ts'
 import { NoteForm, SystemNote } from './lazy-parts.ts'
 import { NoteText } from './note-text.tsx'
 
@@ -28,7 +29,9 @@ interface NoteProps {
 export function Note({ item, conversation, people, author, time, isMine, isHighlighted, isUnencrypted }: NoteProps) {
   const t = useWords()
   const root = useRef<HTMLLIElement>(null)
-  const [action, setAction] = useState<'edit' | 'delete' | null>(null)
+  const { drafts } = useScreen().desk
+  const draftKey = `${conversation.session}/edit/${item.seq}`
+  const [action, setAction] = useState<'edit' | 'delete' | null>(drafts.get(draftKey).edit ? 'edit' : null)
   const canChange = isMine && item.seq !== null && !item.isRecalled
   const isUnreadable = item.encryption === 'unreadable' && !item.isRecalled
   const content = { text: item.text, people, mentions: item.mentions }
@@ -36,6 +39,7 @@ export function Note({ item, conversation, people, author, time, isMine, isHighl
   const done = () => {
     // Keep the focus on the note. If the composer got it, the agent might send private text to the visitor.
     if (root.current?.contains(document.activeElement)) root.current.focus()
+    drafts.setEdit(draftKey, undefined)
     setAction(null)
   }
   return (
@@ -69,7 +73,14 @@ export function Note({ item, conversation, people, author, time, isMine, isHighl
           </div>
         )}
         {action && canChange && (
-          <NoteForm item={item} conversation={conversation} people={people} isEdit={action === 'edit'} onDone={done} />
+          <NoteForm
+            item={item}
+            conversation={conversation}
+            people={people}
+            draftKey={draftKey}
+            isEdit={action === 'edit'}
+            onDone={done}
+          />
         )}
         {item.delivery === 'sending' && <small class="delayed">{t('chat.sending')}</small>}
         {item.delivery === 'failed' && <SendFailure class="meta" item={item} outbox={conversation} />}

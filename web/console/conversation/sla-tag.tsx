@@ -1,4 +1,3 @@
-import { useEffect, useState } from 'preact/hooks'
 import type { LineView } from '../../protocol/agent-frames.ts'
 import { clock } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
@@ -8,8 +7,6 @@ import { useDesk, useNow, useScreen } from '../use-screen.ts'
 import { usePartWords } from './part-words.ts'
 
 const TICK_MS = 1000
-/** The socket does not push changes to the site's SLA targets, so they are polled. */
-const RELOAD_MS = 30_000
 
 interface SlaTagProps {
   state: ConversationState
@@ -18,26 +15,11 @@ interface SlaTagProps {
 }
 
 /** The time that is left for the next reply, if the site has an SLA. */
-export function SlaTag({ state: { session, view }, showsDeadline = false }: SlaTagProps) {
+export function SlaTag({ state: { view, sla }, showsDeadline = false }: SlaTagProps) {
   const { api } = useScreen().desk
   const { hasSla } = useDesk()
-  const [sla, setSla] = useState<LineView['sla']>()
-  const reloadedAt = useNow(RELOAD_MS)
   const canBeDue = hasSla && view !== null && view.state !== 'closed' && view.state !== 'bot'
-  // Fetch the deadline here, because the open conversation may not be in the current list.
-  useEffect(() => {
-    if (!canBeDue) return setSla(undefined)
-    let isCurrent = true
-    api.get<{ lines: LineView[]; partial: boolean }>(`inbox/lines?sessions=${session}`).then(
-      // The deadline still applies while the conversation's shard is unavailable.
-      ({ lines: [line], partial }) => isCurrent && (line || !partial) && setSla(line?.sla),
-      () => {},
-    )
-    return () => {
-      isCurrent = false
-    }
-  }, [session, canBeDue, view?.head, reloadedAt])
-  return sla ? <Countdown sla={sla} skew_ms={api.skewMs} showsDeadline={showsDeadline} /> : null
+  return canBeDue && sla ? <Countdown sla={sla} skew_ms={api.skewMs} showsDeadline={showsDeadline} /> : null
 }
 
 interface CountdownProps {

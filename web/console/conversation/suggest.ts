@@ -16,7 +16,7 @@ export interface SuggestionQuery {
 /** Chinese input methods produce full-width characters, and `、` for the `/` key. After a word, `、` is a comma. */
 const TRIGGERS = [
   ['canned', /(?:(?:^|[\s，。！？；：…～])[/／、]|(?<han>\p{sc=Han})[/／])(?<query>[^\s/／、，。！？]{0,64})$/u],
-  ['macro', /^[\\＼](?<query>[^\s\\]{0,64})$/],
+  ['macro', /^[\\＼](?<query>(?!\s)[^\n\\]{0,128})$/],
   ['colleague', /(?:^|[^\w.+/-])[@＠](?<query>[^\s@＠]{0,64})$/],
 ] as const
 

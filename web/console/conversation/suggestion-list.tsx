@@ -27,6 +27,7 @@ export function SuggestionList({
   useLayoutEffect(() => {
     document.getElementById(`suggestion-${suggestions.at}`)?.scrollIntoView({ block: 'nearest' })
   }, [suggestions.at])
+  const noMatches = suggestions.kind === 'macro' ? 'composer.no_macro' : 'composer.no_matches'
   const tagOf = ({ canned }: Suggestion) => {
     if (!canned) return null
     if (canned.mine) return t('composer.personal')
@@ -34,7 +35,9 @@ export function SuggestionList({
   }
   return (
     <div class="suggestions">
-      {suggestions.choices.length === 0 && <p class="no-matches">{t('composer.no_matches')}</p>}
+      {suggestions.choices.length === 0 && (
+        <p class="no-matches">{t(suggestions.isLoading ? 'composer.loading' : noMatches)}</p>
+      )}
       {suggestions.choices.length > 0 && (
         <div role="listbox" id="suggestions" aria-label={t(TITLES[suggestions.kind])}>
           {suggestions.choices.map((choice, at) => (

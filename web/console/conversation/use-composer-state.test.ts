@@ -2,7 +2,8 @@
 
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { ChannelLink, DeskView, MacroView } from '../../api/types.ts'
-import { memoryStore } from '../../protocol/store.ts'
+import { ApiError } from '../../protocol/api.ts'
+import { memoryStore, type Store } from '../../protocol/store.ts'
 import { Desk } from '../desk/desk.ts'
 import { Lists } from '../desk/lists.ts'
 import type { Ticket } from '../desk/tickets.ts'
@@ -13,6 +14,7 @@ import { useComposerState as composerOf } from './use-composer-state.ts'
 
 let site: FakeSite
 let screen: Screen
+let store: Store
 let states: unknown[]
 let nextState: number
 
@@ -42,20 +44,25 @@ function render() {
 
 beforeEach(async () => {
   vi.useFakeTimers()
-  states = []
+  store = memoryStore()
   site = new FakeSite()
   vi.stubGlobal('fetch', site.fetch)
+  await openConsole()
+})
+
+async function openConsole() {
+  states = []
   const account = { site: 'demo', name: 'fern', agent: 'a1', token: 'at_1' }
   const desk = new Desk(account, {
     nodes: ['http://node/'],
     connect: site.connect,
-    store: memoryStore(),
+    store,
     onLogout() {},
   })
   void desk.start()
   await settle()
   screen = new Screen(desk, new Lists(desk))
-})
+}
 
 afterEach(() => {
   screen.stop()
@@ -307,6 +314,15 @@ test('a macro does not count a message that has only just appeared as seen', asy
   expect(write.mock.calls[0]?.[1]).toMatch(new RegExp(`/macros/done\\?seen=${seen}$`))
 })
 
+test('a macro that is refused for its transfer does not claim that steps were applied', async () => {
+  await draftInQueue()
+  const response = Response.json({ type: 'urn:everdesk:problem:transfer-unavailable' })
+  vi.spyOn(screen.desk.api, 'writeWithRetry').mockRejectedValueOnce(new ApiError(404, response))
+  void render().runMacro({ name: 'To Ivo', actions: [{ transfer: { agent: 'a9' } }] })
+  await settle()
+  expect(render().problem).toBe('transfer.failed')
+})
+
 test('a macro whose reply lacks a value becomes a draft instead of running', async () => {
   await draftInQueue()
   const run = async (say: string) => {
@@ -356,4 +372,62 @@ test.each([
   await vi.advanceTimersByTimeAsync(1000)
   expect([screen.desk.drafts.get('s1').reply, screen.state.actionError]).toEqual([reply, error])
   expect(site.sessions.get('s1')?.view.state).not.toBe('closed')
+})
+
+async function quoteFirstMessage() {
+  const send = await draftInQueue()
+  const item = screen.desk.conversation('s1').state.items[0] as MessageItem
+  render().selectTarget({ kind: 'quote', item })
+  return { send, item }
+}
+
+test('a reply still quotes its message after a note and a reload, until it is sent', async () => {
+  const { item } = await quoteFirstMessage()
+  render().setMode('note')
+  expect(render().target).toBeNull()
+  render().setMode('reply')
+  await settle()
+  screen.stop()
+  await openConsole()
+  screen.select('s1')
+  const send = vi.spyOn(screen.desk.conversation('s1'), 'sendMessage').mockReturnValue(true)
+  await settle()
+  render().setEmailDefaults({ ...recipients, subject: 'Price', signature: true })
+  expect(render().target).toMatchObject({ kind: 'quote', item: { text: 'Hello' } })
+  await clickSend()
+  expect([send.mock.calls, render().target]).toMatchObject([[['Hi', { replyTo: item.seq }]], null])
+})
+
+test.each([
+  ['a cancel', () => render().selectTarget(null)],
+  ['a change of customer', () => Object.assign(site.sessions.get('s1')?.view.link ?? {}, { address: 'new@a.example' })],
+])('a reply quotes nothing after %s', async (_, act) => {
+  const { send } = await quoteFirstMessage()
+  act()
+  void screen.desk.conversation('s1').refresh()
+  await settle()
+  expect(render().target).toBeNull()
+  await clickSend()
+  expect(send.mock.calls).toMatchObject([['Hi', { replyTo: undefined }]])
+})
+
+test('an unfinished edit survives a reload, until it is canceled', async () => {
+  site.visitor('s1', 'Which code?')
+  site.assign('s1')
+  site.append('s1', { kind: 'message', from: { kind: 'agent', id: 'a1' }, text: '1243' })
+  const load = async () => {
+    void screen.desk.conversation('s1').refresh()
+    await settle()
+  }
+  await load()
+  render().selectTarget({ kind: 'edit', item: screen.desk.conversation('s1').state.items.at(-1) as MessageItem })
+  render().setText('1234')
+  await settle()
+  screen.stop()
+  await openConsole()
+  await load()
+  expect(render()).toMatchObject({ field: 'edit', text: '1234' })
+  expect(screen.desk.drafts.unsentCount).toBe(1)
+  render().selectTarget(null)
+  expect([render().field, screen.desk.drafts.unsentCount]).toEqual(['reply', 0])
 })

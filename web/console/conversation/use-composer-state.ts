@@ -36,8 +36,12 @@ export function useComposerState(conversation: Conversation) {
     reply: useLostFiles(session, 'reply', namesOf(conversation.state.uploads.reply)),
     note: useLostFiles(session, 'note', namesOf(conversation.state.uploads.note)),
   }
-  const [target, setTarget] = useState<Target | null>(null)
-  const [edit, setEdit] = useState('')
+  const editKey = `${session}/edit`
+  const [edit, setEdit] = useState(drafts.get(editKey).edit)
+  const messageAt = (seq: number | undefined) =>
+    conversation.state.items.find((each): each is MessageItem => each.seq === seq && 'text' in each)
+  const editedItem = edit && messageAt(edit.seq)
+  const edited: Target | null = editedItem && !editedItem.isRecalled ? { kind: 'edit', item: editedItem } : null
   const [problem, setProblem] = useState<ConsoleKey | null>(null)
   // Undefined while they load, and null if the mailbox was deleted.
   const [emailDefaults, setEmailDefaults] = useState<Envelope | null>()
@@ -59,7 +63,18 @@ export function useComposerState(conversation: Conversation) {
     if (mergeTarget && !hasReply && isEmailTicket(conversation.state.view)) setOpensAsNote(true)
   }, [mergeTarget])
   const mode: Mode = draft.isNote || (opensAsNote && claimedSession !== session) ? 'note' : 'reply'
-  const field: Mode | 'edit' = target?.kind === 'edit' ? 'edit' : mode
+  const field: Mode | 'edit' = edited ? 'edit' : mode
+  /** A message that was chosen before a change of customer would address the earlier one. */
+  const quotedSeq = () => {
+    const { quoted } = drafts.get(session)
+    return quoted?.address === conversation.state.view?.link?.address ? quoted?.seq : undefined
+  }
+  const replyTo = quotedSeq()
+  const item = messageAt(replyTo)
+  const target: Target | null = field === 'reply' && item ? { kind: 'quote', item } : edited
+  // After a reload, the message may be older than the loaded events.
+  useEffect(() => void (replyTo && !item && conversation.loadBackTo(replyTo)), [replyTo])
+  useEffect(() => void (edit && !editedItem && conversation.loadBackTo(edit.seq)), [edit?.seq])
   const canAttach = field === 'note' || (field === 'reply' && canAnswer)
   useEffect(
     () => () => {
@@ -69,15 +84,25 @@ export function useComposerState(conversation: Conversation) {
     [conversation],
   )
 
+  const endEdit = () => {
+    setEdit(undefined)
+    drafts.setEdit(editKey, undefined)
+  }
+  const changeEdit = (change: (text: string) => string) => {
+    if (!edit) return
+    const next = { seq: edit.seq, text: change((drafts.get(editKey).edit ?? edit).text) }
+    setEdit(next)
+    drafts.setEdit(editKey, next)
+  }
   const setMode = (next: Mode) => {
-    setTarget(null)
+    endEdit()
     setProblem(null)
     setOpensAsNote(false)
     drafts.setMode(session, next)
   }
   /** Changes the text of the field that was shown when this function was created, even if another is shown by now. */
   const update = (change: (text: string) => string) => {
-    if (field === 'edit') setEdit(change)
+    if (field === 'edit') changeEdit(change)
     else drafts.setText(session, field, change(drafts.get(session)[field]))
   }
 
@@ -92,10 +117,10 @@ export function useComposerState(conversation: Conversation) {
     if (conversation.sendNote(text, mentionsIn(text, desk.state.people), uploaded('note'))) clear('note')
   }
   const sendEdit = () => {
-    const text = edit.trim()
+    const text = edit?.text.trim()
     if (!text || !target?.item.seq || !conversation.isMine) return
     if (text !== target.item.text) conversation.sendAction({ edit: { of: target.item.seq, text } })
-    setTarget(null)
+    endEdit()
   }
   const sendInvitation = async () => {
     const text = drafts.get(session).reply.trim()
@@ -122,7 +147,7 @@ export function useComposerState(conversation: Conversation) {
   const followEmails = async (after: number, shown: Audience) => {
     try {
       const { updateRecipients } = await import('../channel/parts.ts')
-      if (await updateRecipients(desk, session, after, shown)) setTarget(null)
+      if (await updateRecipients(desk, session, after, shown)) drafts.setQuoted(session, undefined)
       return true
     } catch {
       setProblem('composer.no_recipients')
@@ -157,11 +182,11 @@ export function useComposerState(conversation: Conversation) {
     const email = envelopeOf(emailDefaults, changes)
     const text = drafts.get(session).reply.trim()
     const files = uploaded('reply')
-    const options = { files, replyTo: target?.item.seq ?? undefined, email }
+    const options = { files, replyTo: quotedSeq(), email }
     if (!conversation.isMine || !conversation.sendMessage(text, options)) return
     clear('reply')
     if (changes) drafts.setEnvelope(session, undefined)
-    setTarget(previous => (previous === target ? null : previous))
+    drafts.setQuoted(session, undefined)
     if (thenResolve) screen.resolveAfterReply(session, email, read)
   }
   /** Takes the queued, snoozed or resolved ticket first, so that the draft stays if another agent was faster. */
@@ -177,7 +202,7 @@ export function useComposerState(conversation: Conversation) {
   return {
     mode,
     field,
-    text: field === 'edit' ? edit : draft[field],
+    text: field === 'edit' ? (edit?.text ?? '') : draft[field],
     target,
     canReply,
     canAnswer,
@@ -226,13 +251,15 @@ export function useComposerState(conversation: Conversation) {
     /** With `dropsCc`, a reply by email goes only to the author of the chosen email. */
     selectTarget(next: Target | null, dropsCc = false) {
       if (next) setMode('reply')
-      setTarget(next)
-      // The chosen email now decides the default recipients.
+      else endEdit()
+      if (!next && !edited) drafts.setQuoted(session, undefined)
       if (next?.kind === 'quote') {
+        drafts.setQuoted(session, { seq: next.item.seq ?? 0, address: conversation.state.view?.link?.address })
+        // The chosen email now decides the default recipients.
         drafts.setAudience(session, undefined)
         drafts.setEnvelope(session, forAnswer(drafts.get(session).envelope, dropsCc))
       }
-      if (next?.kind === 'edit') setEdit(next.item.text)
+      if (next?.kind === 'edit') setEdit({ seq: next.item.seq ?? 0, text: next.item.text })
     },
     /** Returns whether files can be attached now, and shows the reason if not. */
     acceptFiles(): boolean {
@@ -262,9 +289,9 @@ export function useComposerState(conversation: Conversation) {
       const seen = conversation.noticedHead ?? 0
       // The node takes a queued ticket for a macro, but does not reopen a snoozed or resolved one.
       if (hasText && needsReopening(conversation.state.view) && !(await screen.claim(session))) return
-      const isDone = await desk.replies.runMacro(session, macro, seen, email)
-      setProblem(isDone ? null : 'composer.macro_failed')
-      if (email && isDone && hasText && !drafts.get(session).reply) drafts.setEnvelope(session, undefined)
+      const failure = await desk.replies.runMacro(session, macro, seen, email)
+      setProblem(failure)
+      if (email && !failure && hasText && !drafts.get(session).reply) drafts.setEnvelope(session, undefined)
       await conversation.refresh()
     },
     /** Sends the reply once the conversation is this agent's again, unless they have changed the text by then. */

@@ -43,7 +43,7 @@ export function useHistories({ session, view, items }: ConversationState, sides:
 }
 
 /** The sessions in which the visitor chatted before they signed in, each just above the line about that. */
-function earlierHistories(items: ConversationState['items']): History[] {
+export function earlierHistories(items: ConversationState['items']): History[] {
   return items.flatMap((item): History[] =>
     item.kind === 'activity' && item.activity === 'merged' && item.event.earlier && item.event.upto
       ? [{ session: item.event.earlier, kind: 'earlier', at: item.at - 1 }]

@@ -10,6 +10,7 @@ export interface Suggestions {
   query: string
   choices: readonly Suggestion[]
   canRunMacros: boolean
+  isLoading: boolean
   at: number
   from: number
   to: number
@@ -28,14 +29,17 @@ export function useSuggestions(
   const { desk } = useScreen()
   const { replies } = desk
   const { people } = useDesk()
-  const [, setLoaded] = useState(replies.cached)
+  const [isLoading, setLoading] = useState(true)
   const [at, setAt] = useState(0)
   const [closed, setClosed] = useState('')
-  const typedQuery = queryAtCaret(text, caret, mode)
+  // A macro command stays one wherever the caret is, as in a restored draft.
+  const atEnd = queryAtCaret(text, text.length, mode)
+  const typedQuery = queryAtCaret(text, caret, mode) ?? (atEnd?.kind === 'macro' ? atEnd : null)
   const activeQuery = typedQuery && (typedQuery.kind !== 'macro' || canRunMacros) ? typedQuery : null
   const queryKey = activeQuery ? `${activeQuery.kind} ${activeQuery.from}` : ''
   useEffect(() => {
-    if (queryKey) void replies.load().then(setLoaded)
+    setLoading(true)
+    if (queryKey) void replies.load().then(() => setLoading(false))
     else setClosed('')
   }, [queryKey])
   useEffect(() => setAt(0), [queryKey, activeQuery?.query])
@@ -45,11 +49,14 @@ export function useSuggestions(
     choice.canned ? { ...choice, text: fillVariables(choice.text, values) } : choice,
   )
   // Text such as `1/2` or a path is not a query, so do not show an empty list for it.
-  if (choices.length === 0 && (activeQuery.query || activeQuery.isInSentence)) return null
+  // The list of macros stays, because it keeps Enter from sending a mistyped command.
+  if (choices.length === 0 && activeQuery.kind !== 'macro' && (activeQuery.query || activeQuery.isInSentence))
+    return null
   return {
     ...activeQuery,
     choices,
     canRunMacros,
+    isLoading,
     at: Math.min(at, Math.max(0, choices.length - 1)),
     move: by => setAt(previous => (previous + by + choices.length) % Math.max(1, choices.length)),
     close: () => setClosed(queryKey),

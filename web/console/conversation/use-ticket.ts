@@ -1,15 +1,13 @@
-import { useEffect, useRef } from 'preact/hooks'
-import type { SiteResponse } from '../../api/schemas.ts'
-import { ApiError } from '../../protocol/api.ts'
+import { useEffect } from 'preact/hooks'
 import { useStore } from '../../ui/store.ts'
+import type { Conversation } from '../desk/conversation.ts'
 import type { InboxRow } from '../desk/inbox-row.ts'
 import type { Ticket } from '../desk/tickets.ts'
-import { useLoaded } from '../use-loaded.ts'
 import { useScreen } from '../use-screen.ts'
 
-const SESSIONS_MAX = 100
+const NONE: readonly string[] = []
 
-/** Loads the open conversation's ticket, and keeps it current. */
+/** Returns the open conversation's ticket, and keeps it current. */
 export function useTicket(row: InboxRow | undefined): Ticket | undefined {
   const { tickets } = useScreen().desk
   useStore(tickets)
@@ -21,18 +19,11 @@ export function useTicket(row: InboxRow | undefined): Ticket | undefined {
 }
 
 /** Separates a ticket's side conversations, which its log shows, from its other links. */
-export function useLinks(ticket: Ticket | undefined): { sides: readonly string[]; others: readonly string[] } {
-  const { api } = useScreen().desk
-  const linked = ticket?.linked ?? []
-  const sessions = ticket?.side ? '' : linked.slice(0, SESSIONS_MAX).join()
-  const loaded = useLoaded(sessions || null, async () => {
-    const { tickets, partial } = await api.get<SiteResponse<'Tickets'>>(`tickets?sessions=${sessions}`)
-    if (partial) throw new ApiError(503)
-    // A forward lists its original first. Another ticket's forward can also be linked to this one.
-    return tickets.filter(({ side, linked }) => side && linked?.[0] === ticket?.session).map(({ session }) => session)
-  })
-  const sides = useRef<readonly string[]>([])
-  if (loaded) sides.current = loaded
-  const isLoading = sessions !== '' && loaded === undefined
-  return { sides: sides.current, others: isLoading ? [] : linked.filter(other => !sides.current.includes(other)) }
+export function useLinks({ pane, state }: Conversation, ticket: Ticket | undefined) {
+  const sides = state.ticket?.sides ?? NONE
+  const linked = ticket?.linked ?? NONE
+  const sorted = state.ticket?.ticket.linked ?? NONE
+  const isOutdated = ticket && state.ticket !== undefined && linked.join() !== sorted.join()
+  useEffect(() => void (isOutdated && pane.reload('ticket')), [linked.join(), isOutdated])
+  return { sides, others: ticket?.side ? linked : sorted.filter(other => !sides.includes(other)) }
 }

@@ -31,3 +31,8 @@ test('unfilled visitor variables are found, except in code', () => {
   expect(findUnfilled(fillVariables('Dear {{customer.name}}', values))?.variable).toBe('{{customer.name}}')
   expect(findUnfilled('Write `{{visitor.name}}` or {{total}}')).toBeNull()
 })
+
+test('the first name is not guessed from the name', () => {
+  const named = { ...values, customer: { ...customer, name: 'Dr. Jane Doe' } as typeof customer }
+  expect(fillVariables('Hi {{visitor.first_name|there}}', named)).toBe('Hi there')
+})

@@ -2,8 +2,8 @@
 // Invariant: the events match the server's, without gaps. Events that the socket does not deliver are fetched.
 // Replies and notes have separate uploads, and each kind of message takes only its own.
 
-import { isTemporary, type SiteApi } from '../../api/site-api.ts'
-import type { ConversationCustomer, ConversationView } from '../../api/types.ts'
+import type { SiteApi } from '../../api/site-api.ts'
+import type { ConversationView } from '../../api/types.ts'
 import { FILES_MAX, TEXT_BYTES_MAX } from '../../protocol/actions.ts'
 import { ApiError } from '../../protocol/api.ts'
 import { BotStream } from '../../protocol/bot-stream.ts'
@@ -24,7 +24,9 @@ import type { DraftFiles } from './draft-files.ts'
 import type { Mode } from './drafts.ts'
 import type { DeskEncryption } from './encryption.ts'
 import { applyEvent, type InboxRow, lastConversation, needsRefresh, rowFromConversation } from './inbox-row.ts'
+import { lacksRoute, Pane, type Parts } from './pane.ts'
 import { Sender } from './sender.ts'
+import type { Tickets } from './tickets.ts'
 import { buildTimeline, type TimelineItem } from './timeline.ts'
 
 const PAGE = 100
@@ -45,12 +47,10 @@ function replyBytesMax(view: ConversationView | null): number {
   return !view?.link || view.channel === 'email' ? LARGE_FILE_BYTES_MAX : FILE_BYTES_MAX
 }
 
-export interface ConversationState {
+export interface ConversationState extends Parts {
   session: string
   /** Null until the first response. */
   view: ConversationView | null
-  /** Null until `loadCustomer` has succeeded. */
-  customer: ConversationCustomer | null
   items: readonly TimelineItem[]
   hasEarlier: boolean
   isLoading: boolean
@@ -74,6 +74,7 @@ export interface ConversationOptions {
   store: Store
   files: DraftFiles
   encryption: DeskEncryption
+  tickets: Tickets
   /** The agent's ID, and the key under which the device stores their unsent messages. */
   me: string
   account: string
@@ -91,6 +92,11 @@ interface MessageOptions {
 
 export class Conversation extends Observable<ConversationState> {
   readonly session: string
+  readonly pane: Pane
+  /** The recipients of the last reply from this page. */
+  lastEnvelope: EmailEnvelope | undefined
+  /** The customer's address, if the replies since their email went only to others. See `useLeftOutCustomer`. */
+  leftOut: readonly string[] = []
   readonly #options: ConversationOptions
   readonly #log = new EventLog()
   readonly #botStream = new BotStream(() => this.#changed())
@@ -101,8 +107,6 @@ export class Conversation extends Observable<ConversationState> {
   readonly #stopFiles: () => void
   readonly #acceptedKeys = new Set<string>()
   #view: ConversationView | null = null
-  #customer: ConversationCustomer | null = null
-  #customerRequests = 0
   #visitorRead = 0
   #visitorReceived = 0
   #myRead = 0
@@ -130,6 +134,7 @@ export class Conversation extends Observable<ConversationState> {
     super()
     this.session = session
     this.#options = options
+    this.pane = new Pane(this, options.api, () => this.#changed())
     const sender = new Sender(options.api, session)
     this.#outbox = new Outbox(options.store, `${options.account}/${session}`, {
       request: (body, onAnswer) => !options.api.isStopped && gate.request(body, onAnswer),
@@ -238,7 +243,7 @@ export class Conversation extends Observable<ConversationState> {
     return {
       session: this.session,
       view: this.#view,
-      customer: this.#customer,
+      ...this.pane.values,
       items: buildTimeline({
         events,
         unsent,
@@ -267,6 +272,7 @@ export class Conversation extends Observable<ConversationState> {
       const { state } = this
       // The inbox row can change even if the state has not, because only the row has the unread count.
       this.#options.onChange(this)
+      this.pane.check()
       if (state === this.#notifiedState) return
       this.#notifiedState = state
       this.notify(() => state)
@@ -275,7 +281,11 @@ export class Conversation extends Observable<ConversationState> {
 
   // --- Loading from the server
 
-  /** Fetches the conversation and its missing events. After a temporary failure, it resolves and retries later. */
+  get isRefreshing(): boolean {
+    return this.#refreshing !== null
+  }
+
+  /** Fetches the conversation, its missing events and stale parts. After a temporary failure, it retries later. */
   refresh(): Promise<void> {
     if (this.#refreshing) this.#isOutdated = true
     this.#refreshing ??= this.#refresh().finally(() => {
@@ -284,51 +294,61 @@ export class Conversation extends Observable<ConversationState> {
     return this.#refreshing
   }
 
+  /** Shows the view that a write returned. It needs no request if the socket has delivered the write's events. */
+  async applyWritten(view: ConversationView | undefined): Promise<void> {
+    await this.#refreshing
+    if (!view || view.head > (this.head ?? -1)) return this.refresh()
+    if (view.head >= this.#heads.fetched) this.#setView(view)
+  }
+
   async #refresh() {
+    // The components of the current render ask for their parts first.
+    await null
     do {
       this.#isOutdated = false
       try {
-        const isFirst = !this.#view
-        const view = await this.#options.api.get<ConversationView>(`conversations/${this.session}`)
-        this.#heads.fetched = view.head
-        // The socket may already have delivered events that are newer than the response.
-        this.#view = this.#log.events.filter(({ seq }) => seq > view.head).reduce(applyEvent, view)
-        if (isFirst) this.wake()
-        this.#myRead = Math.max(this.#myRead, this.isMine ? this.#view.agent_cursor.read : 0)
-        await this.#catchUp(this.#view.head)
+        const { conversation: view, ticket } = await this.pane.loadConversation(async ({ conversation, events }) => {
+          this.#addEvents(await this.#decrypt(events))
+          await this.#catchUp(conversation.head)
+          this.#setView(conversation)
+        })
+        if (ticket && this.head === view.head && this.row) this.#options.tickets.add(this.row, ticket.ticket)
         await this.#renewFiles()
         await this.#loadEarlierMessages()
         this.#isNotFound = false
       } catch (error) {
-        this.#isNotFound = error instanceof ApiError && !error.isTemporary
+        this.#isNotFound = error instanceof ApiError && !error.isTemporary && !(await lacksRoute(error))
         if (!this.#isNotFound) this.#refreshLater(RETRY_MS)
       }
       this.#changed()
     } while (this.#isOutdated)
   }
 
-  /** Loads the linked customer. While the conversation is displayed, it retries until the customer can be read. */
-  async loadCustomer(): Promise<void> {
-    const request = ++this.#customerRequests
-    const { api } = this.#options
-    const found = await api.get<ConversationCustomer>(`conversations/${this.session}/customer`).catch(isTemporary)
-    if (request !== this.#customerRequests || api.isStopped) return
-    if (typeof found === 'object') this.#customer = found
+  #setView(view: ConversationView) {
+    const isFirst = !this.#view
+    this.#heads.fetched = view.head
+    if (view.head >= this.#heads.needed) clearTimeout(this.#refreshTimer)
+    // The socket may already have delivered events that are newer than the response.
+    this.#view = this.#log.events.filter(({ seq }) => seq > view.head).reduce(applyEvent, view)
+    if (isFirst) this.wake()
+    this.#myRead = Math.max(this.#myRead, this.isMine ? this.#view.agent_cursor.read : 0)
     this.#changed()
-    if (typeof found === 'object' ? found.partial : found)
-      setTimeout(() => this.hasListeners && request === this.#customerRequests && this.loadCustomer(), RETRY_MS)
   }
 
+  #addEvents(events: readonly SessionEvent[]) {
+    const hasHistory = this.#log.cursor !== undefined
+    for (const event of events) {
+      const isNew = hasHistory && !this.#log.get(event.seq)
+      if (this.#log.push(event) && isNew) this.#botStream.handleEvent(event)
+    }
+  }
+
+  /** Fetches the rest if more events were missing than one response has. */
   async #catchUp(head: number) {
-    while ((this.#log.cursor ?? -1) < head) {
-      const { cursor } = this.#log
-      const events = await this.#fetchPage(cursor === undefined ? `limit=${PAGE}` : `after=${cursor}&limit=${PAGE_MAX}`)
-      for (const event of events) {
-        if (cursor !== undefined && !this.#log.get(event.seq)) this.#botStream.handleEvent(event)
-        this.#log.push(event)
-      }
-      // The session has no events yet.
+    while ((this.#log.cursor ?? head) < head) {
+      const events = await this.#fetchPage(`after=${this.#log.cursor}&limit=${PAGE_MAX}`)
       if (events.length === 0) break
+      this.#addEvents(events)
     }
   }
 
@@ -356,12 +376,14 @@ export class Conversation extends Observable<ConversationState> {
 
   async #fetchPage(query: string): Promise<SessionEvent[]> {
     const path = `conversations/${this.session}/events?${query}`
-    const { api, encryption } = this.#options
-    const { events } = await api.get<{ events: SessionEvent[] }>(path)
+    return this.#decrypt((await this.#options.api.get<{ events: SessionEvent[] }>(path)).events)
+  }
+
+  #decrypt(events: readonly SessionEvent[]) {
     // A message from another session must fail to decrypt here.
     return decryptAll(
       events.map(event => ({ ...event, session: this.session })),
-      encryption.decrypt,
+      this.#options.encryption.decrypt,
     )
   }
 
@@ -408,11 +430,11 @@ export class Conversation extends Observable<ConversationState> {
     this.#refreshTimer = setTimeout(() => void this.refresh(), wait)
   }
 
-  /** The first events of a conversation arrive while its view is loading, and that view usually includes them. */
+  /** An event often arrives beside a view that includes it: the first one, or that of the agent's own write. */
   #refreshUnlessFetched(seq: number) {
     this.#heads.needed = Math.max(this.#heads.needed, seq)
     void (this.#refreshing ?? Promise.resolve()).then(() => {
-      if (this.#heads.fetched < this.#heads.needed && !this.#isNotFound) this.#refreshLater()
+      if (this.#heads.fetched < this.#heads.needed && (this.#view || !this.#isNotFound)) this.#refreshLater()
     })
   }
 
@@ -461,8 +483,7 @@ export class Conversation extends Observable<ConversationState> {
     const isContiguous = this.#log.push(event)
     if (isContiguous && this.#view) this.#view = applyEvent(this.#view, event)
     const changesLimits = this.#view?.link && (event.delivery || event.from?.kind === 'visitor')
-    if (!isContiguous || changesLimits || (this.#view && needsRefresh(event))) this.#refreshLater()
-    else if (!this.#view) this.#refreshUnlessFetched(event.seq)
+    if (!isContiguous || changesLimits || !this.#view || needsRefresh(event)) this.#refreshUnlessFetched(event.seq)
     this.#changed()
   }
 
@@ -508,6 +529,7 @@ export class Conversation extends Observable<ConversationState> {
     if (sent.length) body.attachments = sent.map(({ id }) => id)
     if (replyTo) body.reply_to = replyTo
     if (email) body.email = email
+    this.lastEnvelope = email
     this.#outbox.add(body, sent)
     return true
   }
@@ -635,7 +657,7 @@ export class Conversation extends Observable<ConversationState> {
     const own = ownEvent(body, { session: this.session, seq, ts }, this.#options.me, files)
     const event = withStoredText({ ...own, encrypted: sealed?.encrypted }, text)
     // A message from an earlier page can be acknowledged before the history has loaded. The log must not start with it.
-    if (this.#log.cursor === undefined) this.#refreshLater(0)
+    if (this.#log.cursor === undefined) this.#refreshUnlessFetched(seq)
     else if (!this.#log.get(seq)) this.push(event)
   }
 }

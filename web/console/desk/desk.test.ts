@@ -114,7 +114,7 @@ test('many assigned conversations load a few at a time, and once each', async ()
   await vi.advanceTimersByTimeAsync(4500)
   expect(desk.state.mine.filter(({ row }) => row?.text === 'My tent leaks')).toHaveLength(sessions.length)
   expect(requests.peak).toBeLessThan(20)
-  expect(site.urls.filter(({ pathname }) => pathname === '/v1/conversations/s60')).toHaveLength(1)
+  expect(site.urls.filter(({ pathname }) => pathname === '/v1/conversations/s60/pane')).toHaveLength(1)
   desk.stop()
 })
 

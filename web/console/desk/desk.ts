@@ -6,16 +6,7 @@ import { fetchPeople } from '../../api/people.ts'
 import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
 import { isTemporary, SiteApi } from '../../api/site-api.ts'
 import { accountKey } from '../../api/stored-drafts.ts'
-import type {
-  AttributeView,
-  ConversationView,
-  CountsView,
-  DeskView,
-  LabelView,
-  Person,
-  ProfileView,
-  Role,
-} from '../../api/types.ts'
+import type { ConversationView, CountsView, DeskView, Person, ProfileView } from '../../api/types.ts'
 import type { InboxChanges, ListFilter, Offer, Seat } from '../../protocol/agent-frames.ts'
 import { Connection } from '../../protocol/connection.ts'
 import { decryptFrame } from '../../protocol/end-to-end/events.ts'
@@ -23,7 +14,7 @@ import { Fallback } from '../../protocol/fallback.ts'
 import type { ServerFrame, SessionEvent } from '../../protocol/frames.ts'
 import { onNetworkChange } from '../../protocol/network.ts'
 import { Observable } from '../../protocol/observable.ts'
-import { randomId } from '../../protocol/outbox.ts'
+import { type OutboxEntry, randomId } from '../../protocol/outbox.ts'
 import { reuseUnchanged } from '../../protocol/reuse.ts'
 import { deferredStore, openStore, type Store } from '../../protocol/store.ts'
 import type { Connect } from '../../protocol/transport.ts'
@@ -31,10 +22,11 @@ import { onWake } from '../../protocol/wake.ts'
 import { isSupervisor } from '../permissions.ts'
 import { Assist } from './assist.ts'
 import { Conversation } from './conversation.ts'
+import { type DeskState, initialState } from './desk-state.ts'
 import { Drafts } from './drafts.ts'
 import { DeskEncryption } from './encryption.ts'
 import type { InboxRow } from './inbox-row.ts'
-import { isClaimable } from './ownership.ts'
+import { isClaimable, isTicket } from './ownership.ts'
 import { MAX_AGE_MS, PUSH_TIMEOUT_MS, pollInterval, reloadInterval } from './poll-interval.ts'
 import { Replies } from './replies.ts'
 import { limitResume } from './resume.ts'
@@ -63,30 +55,6 @@ declare module '../../protocol/agent-frames.ts' {
     counts?: CountsView | null
     desk?: DeskView | null
   }
-}
-
-export interface DeskState {
-  connection: 'connecting' | 'online' | 'offline'
-  me: { agent: string; name: string; role: Role }
-  seat: Seat['state']
-  offers: readonly Offer[]
-  mentions: readonly { session: string; seq: number }[]
-  /** The agent's conversations, unordered. `row` is undefined until the conversation has loaded. */
-  mine: readonly { session: string; row: InboxRow | undefined }[]
-  /** Null until the first response. It may have only this agent's seat: see `watchSeats`. */
-  site: DeskView | null
-  people: readonly Person[]
-  /** The labels that the site has defined, with their colors. Agents can also use other labels. */
-  labels: readonly LabelView[]
-  attributes: readonly AttributeView[]
-  /** The site or one of its teams has a response target. */
-  hasSla: boolean
-  /** The agent's status was set to Away because they missed an offer. */
-  hasMissedOffer: boolean
-  /** Whether the agent's seat has been received from the server. Until then, `mine` is not known. */
-  isSeatLoaded: boolean
-  /** When the pending password link for this account expires, or null if there is none. */
-  passwordLinkExpiresMs: number | null
 }
 
 /** Receives the changes to the conversations in its lists. */
@@ -136,6 +104,8 @@ export class Desk extends Observable<DeskState> {
   #toLoad = new Set<Conversation>()
   #backgroundLoads = 0
   #resumed = new Set<string>()
+  /** The sessions whose events the socket delivers. */
+  #followed = new Set<string>()
   /** The node replays sessions that were not resumed, up to these seqs. They are loaded over HTTP instead. */
   #replayHeads = new Map<string, number>()
   #subscriber: InboxSubscriber | null = null
@@ -147,6 +117,9 @@ export class Desk extends Observable<DeskState> {
   #seatWatchers = 0
   #siteRequests = { started: 0, shown: 0 }
   #sitePushedAt = Number.NEGATIVE_INFINITY
+  #identified: Promise<void> | undefined
+  #isIdentified = false
+  #hasSeat = false
   #isLoggingOut = false
   #stopListeners: (() => void)[] = []
 
@@ -171,7 +144,7 @@ export class Desk extends Observable<DeskState> {
         this.#token = this.api.token
         const resume = this.#heads()
         this.#resumed = new Set(resume.map(({ session }) => session))
-        return { token: this.#token, device: this.#device, resume }
+        return { token: this.#token, device: this.#device, resume, defer_tickets: true }
       },
       heads: () => this.#heads().map(({ session, seq }) => ({ session, seq })),
       onWelcome: ({ sessions }) => this.#handleWelcome(sessions),
@@ -186,42 +159,41 @@ export class Desk extends Observable<DeskState> {
         this.#set({ connection })
       },
     })
-    this.#state = {
-      connection: 'connecting',
-      me: { agent: account.agent, name: account.name, role: 'viewer' },
-      seat: 'online',
-      offers: [],
-      mentions: [],
-      mine: [],
-      site: null,
-      people: [],
-      labels: [],
-      attributes: [],
-      hasSla: false,
-      hasMissedOffer: false,
-      isSeatLoaded: false,
-      passwordLinkExpiresMs: null,
-    }
+    this.#state = initialState(account)
   }
 
   async start(): Promise<void> {
     this.#stopListeners = [onWake(() => this.#wake()), onNetworkChange(slept_ms => this.#connection.wake(slept_ms))]
     await this.drafts.load()
-    const { agent } = await this.#loadMe()
-    this.#set({ me: { agent: agent.agent, name: agent.name, role: agent.role } })
-    // Viewers have no seat, so they use only HTTP.
-    if (agent.role === 'viewer') this.#set({ connection: 'online', isSeatLoaded: true })
-    else this.#connection.open()
+    if (this.api.isStopped) return
+    // Viewers have no seat, so they use only HTTP. The socket opens at once nevertheless, which saves a round trip.
+    this.#connection.open()
+    this.#identified = this.#loadMe().then(({ agent: { agent, name, role }, password_link_expires_ms }) => {
+      this.#isIdentified = true
+      const passwordLinkExpiresMs = password_link_expires_ms ?? null
+      this.#set({ me: { agent, name, role }, passwordLinkExpiresMs, isSeatLoaded: this.#hasSeat })
+      if (role !== 'viewer') return void this.#sendUnsent()
+      this.#connection.close()
+      this.#set({ connection: 'online', isSeatLoaded: true })
+    })
     void this.refresh()
+    await this.#identified
   }
 
-  async #loadMe(): Promise<{ agent: Person }> {
+  /** Loads the conversations in which an earlier page left messages unsent, which sends them. */
+  async #sendUnsent() {
+    const entries = await this.#store.list<OutboxEntry>(['unsent']).catch(() => [])
+    for (const { who, failure } of this.api.isStopped ? [] : entries)
+      if (who?.visitor === this.account.agent && !failure) this.conversation(who.session)
+  }
+
+  async #loadMe(): Promise<SiteResponse<'Me'> & { agent: Person }> {
     for (;;) {
       try {
         return await this.api.get('me')
       } catch (error) {
         if (!isTemporary(error)) throw error
-        this.#set({ connection: 'offline' })
+        if (!this.#connection.isReady) this.#set({ connection: 'offline' })
         await new Promise(resolve => setTimeout(resolve, RETRY_MS))
       }
     }
@@ -246,6 +218,8 @@ export class Desk extends Observable<DeskState> {
   }
 
   async #endUnlessRenewed() {
+    await this.#identified?.catch(() => {})
+    if (this.api.isStopped || (this.#isIdentified && this.#state.me.role === 'viewer')) return
     if (await this.api.isRenewed(this.#token)) this.#connection.open()
     else this.#end()
   }
@@ -295,9 +269,12 @@ export class Desk extends Observable<DeskState> {
   }
 
   #updateMine(conversation: Conversation) {
-    const { session } = conversation
+    const { session, head } = conversation
+    if (conversation.isMine && head !== undefined && !this.#followed.has(session)) {
+      // The node follows a deferred ticket once a ping names it.
+      if (this.#connection.request('ping', { heads: [{ session, seq: head }] })) this.#followed.add(session)
+    }
     const known = this.#mine.get(session)
-    // An agent can own thousands, and connecting touches each of them.
     if (conversation.isMine ? known && known.row === conversation.row : !known) return this.#set({})
     if (conversation.isMine) this.#mine.set(session, { session, row: conversation.row })
     else this.#mine.delete(session)
@@ -326,6 +303,7 @@ export class Desk extends Observable<DeskState> {
       store: this.#store,
       files: this.drafts.files,
       encryption: this.encryption,
+      tickets: this.tickets,
       me: this.account.agent,
       account: accountKey(this.account),
       request: (verb, body, onAnswer) => this.#connection.request(verb, body, onAnswer),
@@ -442,8 +420,8 @@ export class Desk extends Observable<DeskState> {
       this.#loadSite(isPoll),
       isPeopleDue ? fetchPeople(this.api).catch(() => null) : null,
       isPeopleDue ? this.api.get<SiteResponse<'Labels'>>('labels').catch(() => null) : null,
-      isPeopleDue ? this.api.get<{ attributes: AttributeView[] }>('attributes').catch(() => null) : null,
-      isPeopleDue ? this.api.get<SiteResponse<'Me'>>('me').catch(() => null) : null,
+      isPeopleDue ? this.api.get<Pick<DeskState, 'attributes'>>('attributes').catch(() => null) : null,
+      isPeopleDue && this.#isIdentified ? this.api.get<SiteResponse<'Me'>>('me').catch(() => null) : null,
       isPeopleDue ? this.api.get<SlaSettings>('sla').catch(() => null) : null,
     ])
     if (sla) this.#set({ hasSla: hasTargets(sla) })
@@ -507,14 +485,13 @@ export class Desk extends Observable<DeskState> {
   }
 
   async #take(route: 'accept' | 'take' | 'takeover', session: string, body?: object): Promise<boolean> {
-    const isTaken = await this.api.writeWithRetry('POST', `conversations/${session}/${route}`, body).then(
-      () => true,
-      () => false,
-    )
-    await this.conversation(session).refresh()
+    const path = `conversations/${session}/${route}`
+    const view = await this.api.writeWithRetry<ConversationView | undefined>('POST', path, body).catch(() => null)
+    // The assignment can reach the session a moment after the response.
+    await this.conversation(session).applyWritten(view?.agent === this.account.agent ? view : undefined)
     this.#updateMine(this.conversation(session))
     this.#refreshSoon()
-    return isTaken
+    return view !== null
   }
 
   /** Invites an online visitor. Returns false if they already have a conversation, have declined, or have left. */
@@ -590,10 +567,11 @@ export class Desk extends Observable<DeskState> {
   /** Rejects with `ApiError` if this agent may not make the change. */
   async #change(session: string, route: 'close' | 'transfer' | 'ticket', body: object): Promise<void> {
     const method = route === 'ticket' ? 'PUT' : 'POST'
+    let view: ConversationView | undefined
     try {
-      await this.api.writeWithRetry<ConversationView>(method, `conversations/${session}/${route}`, body)
+      view = await this.api.writeWithRetry<ConversationView>(method, `conversations/${session}/${route}`, body)
     } finally {
-      await this.conversation(session).refresh()
+      await this.conversation(session).applyWritten(view)
       this.#updateMine(this.conversation(session))
       this.#refreshSoon()
     }
@@ -626,6 +604,8 @@ export class Desk extends Observable<DeskState> {
 
   /** Reloads everything that is displayed, because events may have been missed while the socket was disconnected. */
   #handleWelcome(followed: readonly { session: string; head: number }[]) {
+    const heads = new Map(followed.map(({ session, head }) => [session, head]))
+    this.#followed = new Set(heads.keys())
     this.#replayHeads.clear()
     for (const { session, head } of followed) {
       const conversation = this.#conversations.get(session) ?? this.#create(session)
@@ -633,6 +613,8 @@ export class Desk extends Observable<DeskState> {
       if (!this.#resumed.has(session)) this.#replayHeads.set(session, head)
     }
     this.#requestInbox()
+    // A watch that began during the hello is not in its list.
+    for (const session of this.#watched) if (!heads.has(session)) this.watch(session)
     // The most recently used conversations are loaded first, except on the first connect.
     const conversations = [...this.#conversations.values()]
     for (const conversation of this.#resumed.size ? conversations.reverse() : conversations) {
@@ -640,10 +622,11 @@ export class Desk extends Observable<DeskState> {
       if (isMine) this.#mine.set(session, { session, row })
       else this.#mine.delete(session)
       conversation.wake()
+      if (isMine && isTicket(row) && heads.has(session) && heads.get(session) === conversation.head) continue
       if (conversation.isNeeded || this.#replayHeads.has(session)) this.#loadInBackground(conversation)
     }
     this.#set({ mine: [...this.#mine.values()] })
-    void this.refresh()
+    this.#refreshSoon()
   }
 
   #wake() {
@@ -669,6 +652,7 @@ export class Desk extends Observable<DeskState> {
   }
 
   #handleEvent(event: SessionEvent) {
+    this.#followed.add(event.session)
     if (event.seq <= (this.#replayHeads.get(event.session) ?? 0) && this.#conversations.has(event.session)) return
     const conversation = this.conversation(event.session)
     // Fetch the history first. Otherwise the log and the row would lack the messages from before a transfer.
@@ -686,8 +670,9 @@ export class Desk extends Observable<DeskState> {
     for (const { session } of offers) this.conversation(session)
     const isLate = ({ until }: Offer) => until - this.api.skewMs <= Date.now() + REFRESH_DELAY_MS
     const hasMissedOffer = state === 'away' && this.#state.seat !== 'away' && this.#state.offers.some(isLate)
+    this.#hasSeat = true
     this.#set({
-      isSeatLoaded: true,
+      isSeatLoaded: this.#isIdentified,
       seat: state,
       offers: offers.filter(offer => !autoAccept.includes(offer)),
       mentions,

@@ -30,9 +30,13 @@ export interface Draft {
   envelope?: EmailEnvelope | undefined
   /** The default recipients when the reply was started. A later email changes them only when it stops Send. */
   audience?: Audience | undefined
+  /** The message that the reply answers, and the customer's address when it was chosen. */
+  quoted?: { seq: number; address: string | undefined } | undefined
   /** The last event when the reply was started, or when the agent was last warned about a newer message. */
   seenSeq?: number | undefined
   forward?: ForwardChoices | undefined
+  /** The unsaved text of a message or note. It has a key of its own, and other tabs do not follow it. */
+  edit?: { seq: number; text: string } | undefined
   /** The agent chose the note field or wrote in it. This is per tab, so one tab cannot switch another's field. */
   isNote: boolean
 }
@@ -41,6 +45,7 @@ type Change =
   | [session: string, mode: Mode, text: string]
   | [session: string, 'envelope', EmailEnvelope | undefined]
   | [session: string, 'audience', Audience | undefined]
+  | [session: string, 'quoted', Draft['quoted']]
   | [session: string, 'forward', ForwardChoices | undefined]
   | [file: string, 'removed', undefined]
 
@@ -49,6 +54,8 @@ export const FILE_NAMES = { reply: 'fileNames', note: 'noteFileNames' } as const
 
 export const hasContent = ({ reply, fileNames }: Draft) => Boolean(reply || fileNames.length)
 export const isReplyStarted = (draft: Draft) => hasContent(draft) || Boolean(draft.envelope)
+const isUnsent = (draft: Draft) =>
+  hasContent(draft) || Boolean(draft.note || draft.noteFileNames.length || draft.forward || draft.edit)
 
 export class Drafts extends Observable {
   readonly files: DraftFiles
@@ -96,6 +103,17 @@ export class Drafts extends Observable {
     return this.#drafts.get(session) ?? EMPTY
   }
 
+  /** How many conversations have something that signing out would delete. */
+  get unsentCount(): number {
+    return new Set([...this.#drafts].flatMap(([key, draft]) => (isUnsent(draft) ? [key.split('/')[0]] : []))).size
+  }
+
+  setEdit(key: string, edit: Draft['edit']): void {
+    if (!edit && !this.get(key).edit) return
+    this.#save(key, { edit })
+    if (!edit) this.#flush()
+  }
+
   setText(session: string, mode: Mode, text: string): void {
     this.#save(session, { [mode]: text })
     this.#tabs?.postMessage([session, mode, text] satisfies Change)
@@ -109,10 +127,17 @@ export class Drafts extends Observable {
     this.#flush()
   }
 
-  /** Forgets the recipients of an empty reply. Deleting the text does not, because the agent may be rewriting it. */
+  /** Forgets whom an empty reply answers. Deleting the text does not, because the agent may be rewriting it. */
   resetIfEmpty(session: string): void {
     const draft = this.get(session)
-    if (draft.envelope && !hasContent(draft)) this.setEnvelope(session, undefined)
+    if (hasContent(draft)) return
+    if (draft.envelope) this.setEnvelope(session, undefined)
+    if (draft.quoted) this.setQuoted(session, undefined)
+  }
+
+  setQuoted(session: string, quoted: Draft['quoted']): void {
+    this.#save(session, { quoted })
+    this.#tabs?.postMessage([session, 'quoted', quoted] satisfies Change)
   }
 
   setAudience(session: string, audience: Audience | undefined): void {
@@ -143,7 +168,10 @@ export class Drafts extends Observable {
     const rows = await this.#store.list<[string, Draft]>([DRAFT_ROW, this.#account]).catch(() => [])
     for (const [session, draft] of rows)
       if (!this.#drafts.has(session))
-        this.#apply(session, hasContent(draft) || draft.forward ? draft : { ...draft, envelope: undefined })
+        this.#apply(
+          session,
+          hasContent(draft) || draft.forward ? draft : { ...draft, envelope: undefined, quoted: undefined },
+        )
   }
 
   #apply(session: string, change: Partial<Draft>) {
@@ -167,7 +195,7 @@ export class Drafts extends Observable {
     const rows = Array.from(this.#changed, session => {
       const draft = this.get(session)
       const key = [DRAFT_ROW, this.#account, session]
-      const isEmpty = !isReplyStarted(draft) && !draft.note && !draft.noteFileNames.length && !draft.forward
+      const isEmpty = !isUnsent(draft) && !draft.envelope
       return [key, isEmpty ? undefined : [session, draft]] as const
     })
     this.#changed.clear()

@@ -23,6 +23,8 @@ export interface InboxRow {
   by: 'visitor' | 'agent' | 'system' | null
   author: string | null
   at: number
+  /** In a row from the server, `at` also follows changes such as a label, but this time does not. */
+  messageAt?: number | undefined
   /** The text of the visitor's last message. */
   lastQuestion: string
   /** When the visitor started waiting for a reply. */
@@ -136,6 +138,7 @@ export const rowFromView = (view: LineView): InboxRow => ({
   author: view.author,
   lastQuestion: view.by === 'visitor' ? view.text : '',
   at: view.at_ms,
+  messageAt: view.message_ms,
   waitingSince: view.state === 'bot' ? null : view.waits_since_ms,
   unread: view.state === 'bot' ? 0 : view.unread,
   score: view.score,
@@ -150,6 +153,7 @@ export const mergeRows = (listed: InboxRow, own: InboxRow): InboxRow => ({
   ...own,
   team: own.team ?? listed.team,
   sla: own.waitingSince === null ? null : (own.sla ?? listed.sla),
+  messageAt: listed.messageAt,
   hasLeft: own.waitingSince !== null && listed.hasLeft,
   comment: own.comment ?? listed.comment,
   at: Math.max(own.at, listed.at),

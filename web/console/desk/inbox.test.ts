@@ -6,6 +6,7 @@ import { inboxPage } from '../testing/fake-inbox.ts'
 import { FakeSite } from '../testing/fake-site.ts'
 import { Desk } from './desk.ts'
 import { Lists } from './lists.ts'
+import type { Ticket } from './tickets.ts'
 import { filtersOf, queryOf, type ViewId } from './views.ts'
 
 const SEEDS = Number(process.env.SEEDS ?? 10)
@@ -233,4 +234,30 @@ test.each(['all', 'waiting', 'mine'] as const)('the list "%s" converges on a fau
     lists.stop()
     desk.stop()
   }
+})
+
+test('spam that a push adds to Resolved leaves it, and returns once it is resolved', async () => {
+  setUp()
+  for (const session of ['s1', 's2']) site.visitor(session, 'Hello', MINUTE)
+  await open('resolved')
+  const mark = (spam: boolean) => {
+    site.tickets = [{ session: 's2', number: 2, spam } as Ticket]
+  }
+  const close = (session: string) => site.append(session, { kind: 'closed', by: { kind: 'agent', id: 'a1' } })
+  const settle = async () => {
+    await vi.advanceTimersByTimeAsync(600)
+    desk.tickets.setVisible(
+      'list',
+      lists.state.entries.flatMap(({ row }) => row ?? []),
+    )
+    await vi.advanceTimersByTimeAsync(20_000)
+    return lists.state.entries.map(({ session }) => session).sort()
+  }
+  mark(true)
+  for (const session of ['s1', 's2']) close(session)
+  expect(await settle()).toEqual(['s1'])
+  mark(false)
+  site.visitor('s2', 'It is no spam')
+  close('s2')
+  expect(await settle()).toEqual(['s1', 's2'])
 })

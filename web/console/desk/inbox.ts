@@ -8,10 +8,9 @@ import { reuseUnchanged } from '../../protocol/reuse.ts'
 import { type InboxRow, mergeRows, rowFromView } from './inbox-row.ts'
 import { compareBy, type Filters, matchesFilters, type Order, queryOf } from './views.ts'
 
-const PAGE_MIN = 50
+/** A little more than a screenful. */
+const PAGE_MIN = 30
 const PAGE_MAX = 200
-/** How many rows below the visible ones are preloaded. */
-const PRELOAD_ROWS = 100
 
 interface RowUpdate {
   row: InboxRow
@@ -34,13 +33,15 @@ export class Inbox {
   #next: string | null = null
   /** The last row of the last page, as it was when it loaded. The next page starts after it. */
   #lastLoaded: InboxRow | undefined
-  #wantedCount = 0
+  #wantedCount = PAGE_MIN / 2
+  #pageSize: number
   #isOutdated = false
   #loading: Promise<void> | null = null
   /** The updates that arrived during the current request. They are applied again, because the response may be older. */
   #updatesDuringLoad: (RowUpdate | { removed: string })[] = []
 
-  constructor(api: SiteApi, filters: Filters, order: Order, onChange: () => void) {
+  constructor(api: SiteApi, filters: Filters, order: Order, onChange: () => void, pageSize = PAGE_MIN) {
+    this.#pageSize = pageSize
     this.#api = api
     this.filters = filters
     this.#order = order
@@ -51,14 +52,22 @@ export class Inbox {
     return this.#next !== null
   }
 
+  get isLoading(): boolean {
+    return this.#loading !== null
+  }
+
   get(session: string): InboxRow | undefined {
     return this.#bySession.get(session)
   }
 
-  /** Sets how many rows, counted from the first, must be loaded. */
+  /** Sets how many rows, counted from the first, must be loaded. Scrolling past the first page also preloads one. */
   setVisibleCount(count: number): void {
-    this.#wantedCount = count + PRELOAD_ROWS
-    if (this.isLoaded) void this.#startLoading()
+    this.#wantedCount = count > this.#pageSize ? count + this.#pageSize : Math.max(count, PAGE_MIN / 2)
+    if (this.isLoaded && this.#lacksRows) void this.#startLoading()
+  }
+
+  get #lacksRows() {
+    return this.hasMore && this.rows.length < this.#wantedCount
   }
 
   /** Reloads the visible rows and those before them. */
@@ -74,7 +83,7 @@ export class Inbox {
     if (this.#loading) this.#updatesDuringLoad.push({ row, isOwn })
     if (!this.#put({ row, isOwn })) return
     this.#onChange()
-    void this.#startLoading()
+    if (this.#lacksRows) void this.#startLoading()
   }
 
   /** Whether only a reload can tell if this changed row belongs in the list. Rows do not name their mailbox. */
@@ -87,7 +96,7 @@ export class Inbox {
     if (this.#loading) this.#updatesDuringLoad.push({ removed: session })
     if (!this.#delete(session)) return
     this.#onChange()
-    void this.#startLoading()
+    if (this.#lacksRows) void this.#startLoading()
   }
 
   /** Returns whether the list had the session. */
@@ -108,7 +117,7 @@ export class Inbox {
   }
 
   async #loadAll() {
-    while (this.#isOutdated || (this.isLoaded && this.hasMore && this.rows.length < this.#wantedCount)) {
+    while (this.#isOutdated || this.#lacksRows) {
       const isReload = this.#isOutdated
       this.#isOutdated = false
       this.#updatesDuringLoad = []
@@ -175,7 +184,7 @@ export class Inbox {
   #fetchPage(after: string | null, wantedCount: number): Promise<InboxPage> {
     const query = queryOf(this.filters)
     query.set('sort', this.#order)
-    query.set('limit', String(Math.min(PAGE_MAX, Math.max(PAGE_MIN, wantedCount))))
+    query.set('limit', String(Math.min(PAGE_MAX, Math.max(this.#pageSize, wantedCount))))
     if (after !== null) query.set('after', after)
     return this.#api.get<InboxPage>(`inbox?${query}`)
   }

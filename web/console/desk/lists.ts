@@ -1,11 +1,11 @@
 // The state of the conversation list, for every kind of view.
-// Most views come from the inbox API (inbox.ts), and the agent's own conversations come from the socket. The rows of
-// other sessions are loaded on demand (row-loader.ts).
+// Most views come from the inbox API (inbox.ts), and the agent's own conversations also from the socket (own-list.ts).
+// The rows of other sessions are loaded on demand (row-loader.ts).
 
 import { replacing } from '../../api/patch.ts'
 import type { SiteSchema } from '../../api/schemas.ts'
 import { isTemporary } from '../../api/site-api.ts'
-import type { HitView, OnlineView } from '../../api/types.ts'
+import type { HitView, InboxPage, OnlineView } from '../../api/types.ts'
 import type { InboxChanges, LineView, ListFilter } from '../../protocol/agent-frames.ts'
 import { decryptAll } from '../../protocol/end-to-end/events.ts'
 import type { SessionEvent } from '../../protocol/frames.ts'
@@ -16,7 +16,9 @@ import { sanitizeName } from '../../ui/text.ts'
 import { Counts, type CountsState, NO_COUNTS } from './counts.ts'
 import type { Desk } from './desk.ts'
 import { Inbox } from './inbox.ts'
-import { type InboxRow, mergeRows, rowFromView } from './inbox-row.ts'
+import { type InboxRow, rowFromView } from './inbox-row.ts'
+import { OwnList } from './own-list.ts'
+import { OwnTotals, type Totals } from './own-totals.ts'
 import { isTicket } from './ownership.ts'
 import { pollInterval, reloadInterval } from './poll-interval.ts'
 import { RowLoader } from './row-loader.ts'
@@ -32,6 +34,7 @@ import {
   isSearch,
   listFilterOf,
   mailboxOf,
+  matchesFilters,
   type Order,
   queryOf,
   type SavedView,
@@ -60,8 +63,16 @@ export interface ListState {
   total: number
   /** The conversations that the agent has resolved today. Only `mine` has them. */
   resolved: readonly ListEntry[]
-  /** The agent's open conversations, whichever view is shown. */
+  /** The agent's open conversations, whichever view is shown. With many, only the newest and the most urgent. */
   ownRows: readonly InboxRow[]
+  /** The number of the agent's open conversations, including those that are not loaded. */
+  ownCount: number
+  /** How many of them have unread messages. */
+  ownUnread: number
+  /** The server's counts, while `ownRows` lacks some. */
+  ownTotals: Totals | null
+  /** `ownRows` has every conversation that changed after this time. */
+  ownSince: number
   isLoaded: boolean
   hasFailed: boolean
   /** Part of the cluster did not respond, so entries may be missing or out of date. */
@@ -95,6 +106,10 @@ const DAY_MS_MAX = 26 * 3_600_000
 const INBOXES_MAX = 12
 /** The minimum number of placeholder rows at the end of a list that has more pages. */
 const PLACEHOLDER_ROWS = 10
+/** For this long after the start, the lists that it loaded are kept if no conversation has changed since. */
+const STARTUP_MS = 10_000
+/** The most that `skewMs` can be off. */
+const CLOCK_ERROR_MS = 3000
 
 export class Lists extends Observable<ListState> {
   #desk: Desk
@@ -105,6 +120,10 @@ export class Lists extends Observable<ListState> {
     total: 0,
     resolved: [],
     ownRows: [],
+    ownCount: 0,
+    ownUnread: 0,
+    ownTotals: null,
+    ownSince: Number.POSITIVE_INFINITY,
     isLoaded: false,
     hasFailed: false,
     isPartial: false,
@@ -117,9 +136,9 @@ export class Lists extends Observable<ListState> {
   #inboxes = new Map<string, Inbox>()
   /** The agent's recently closed conversations. */
   #closed: Inbox
-  /** The agent's open conversations. Only the inbox API has their teams and response targets. */
-  #open: Inbox
+  #open: OwnList
   #openLoadedAt = 0
+  #totals: OwnTotals
   #teams: SessionTeams
   /** The lists whose changes the socket has subscribed to, as JSON. */
   #subscribed = ''
@@ -131,6 +150,10 @@ export class Lists extends Observable<ListState> {
   #hasFailed = false
   #isPartial = false
   #isLive = false
+  /** When the first lists were requested. 0 once changes have been pushed. */
+  #startedAt = Date.now()
+  /** Counts the pushes that report changes. */
+  #changeCount = 0
   /** The agent's conversations at the last update. */
   #own = new Map<string, InboxRow | undefined>()
   #entries = new WeakMap<InboxRow | SearchResult, ListEntry>()
@@ -163,8 +186,12 @@ export class Lists extends Observable<ListState> {
       },
     }
     this.#closed = new Inbox(desk.api, closed, 'last', () => this.#changed())
-    this.#open = new Inbox(desk.api, { state: 'open', agent }, 'last', () => this.#changed())
-    this.#stop = desk.subscribe(({ mine }) => this.#syncOwnRows(mine))
+    this.#open = new OwnList(desk, () => this.#changed())
+    this.#totals = new OwnTotals(desk, () => this.#changed())
+    const stops = [desk.subscribe(({ mine }) => this.#syncOwnRows(mine)), desk.tickets.subscribe(() => this.#changed())]
+    this.#stop = () => {
+      for (const stop of stops) stop()
+    }
     this.#subscribed = JSON.stringify(this.#shownLists())
     desk.subscribeToInbox({
       lists: () => this.#shownLists(),
@@ -178,6 +205,7 @@ export class Lists extends Observable<ListState> {
   stop(): void {
     this.#stop()
     this.#counts.stop()
+    this.#totals.setNeeded(false)
     this.#rowLoader.stop()
     clearTimeout(this.#timer)
     clearTimeout(this.#reloadTimer)
@@ -194,16 +222,19 @@ export class Lists extends Observable<ListState> {
     this.#results = []
     this.#hasResults = this.#hasFailed = this.#isPartial = false
     this.#state = { ...this.#state, view, order: this.#orderOf(view) }
+    // The list appears scrolled to its top.
+    for (const inbox of [this.#inbox(), ...this.#open.inboxes]) inbox?.setVisibleCount(0)
+    this.#open.update(view === 'mine' ? this.#state.order : null)
     this.#state = this.#computeState()
     this.#changed()
-    void this.#refresh()
+    void this.#refresh('click')
   }
 
   setOrder(order: Order): void {
     this.#chosenOrder = order
     this.#state = { ...this.#state, order }
     this.#changed()
-    void this.#refresh()
+    void this.#refresh('click')
   }
 
   /** Nodes list mailboxes from the version on that also sorts by due time. */
@@ -223,7 +254,10 @@ export class Lists extends Observable<ListState> {
   /** Reports that the rows from `first` to `end` are visible. */
   setVisibleRange(first: number, end: number): void {
     this.#inbox()?.setVisibleCount(end)
-    if (this.#state.view === 'mine') this.#closed.setVisibleCount(end - this.#state.entries.length)
+    if (this.#state.view === 'mine') {
+      this.#open.inOrder(this.#state.order).setVisibleCount(end)
+      this.#closed.setVisibleCount(end - this.#state.total)
+    }
     const visible = this.#state.entries.slice(first, end).filter(({ row, online }) => !row || online)
     if (visible.length) this.#rowLoader.setVisible(visible.map(({ session }) => session))
   }
@@ -236,8 +270,16 @@ export class Lists extends Observable<ListState> {
   /** Returns a session's row from whichever list or cache has it. */
   row(session: string): InboxRow | undefined {
     const own = this.#desk.state.mine.find(each => each.session === session)?.row
-    const listed = this.#inbox()?.get(session) ?? this.#closed.get(session)
+    const listed = this.#inbox()?.get(session) ?? this.#closed.get(session) ?? this.#open.get(session)
     return own ?? listed ?? this.#rowLoader.get(session) ?? this.#desk.rowOf(session)
+  }
+
+  /** Whether a loaded conversation may be in a part of the list that is not loaded, as it is after a reply. */
+  mayFollow(session: string): boolean {
+    const inbox = this.#inbox()
+    const row = this.#desk.rowOf(session)
+    if (!inbox?.hasMore || !row) return false
+    return matchesFilters(inbox.filters, { ...row, team: inbox.filters.team ?? null })
   }
 
   /** Returns the name of the team that a conversation is queued for or assigned to. */
@@ -311,7 +353,7 @@ export class Lists extends Observable<ListState> {
   }
 
   get #allInboxes() {
-    return [...this.#inboxes.values(), this.#open, this.#closed]
+    return [...this.#inboxes.values(), ...this.#open.inboxes, this.#closed]
   }
 
   /** The agent's own conversations, and the visible list. Other cached lists are reloaded when they are shown. */
@@ -324,15 +366,25 @@ export class Lists extends Observable<ListState> {
     const lists = JSON.stringify(this.#shownLists())
     if (lists === this.#subscribed) return
     this.#subscribed = lists
-    // Changes from before the subscription are never pushed.
-    this.#desk.updateInboxLists(() => (this.#isLive ? void this.#inbox()?.load() : this.#setLive(true)))
+    const changeCount = this.#changeCount
+    this.#desk.updateInboxLists(() => {
+      if (!this.#isLive) return this.#setLive(true)
+      // The list is requested beside the subscription, so it can lack a change that was pushed for the previous lists.
+      const inbox = this.#inbox()
+      if (changeCount !== this.#changeCount || !inbox?.isLoading) void inbox?.load()
+    })
   }
 
   #handleChanges(changes: InboxChanges) {
     const { lines, gone = [], moved = [], replying, counts } = changes
     if (counts !== undefined) return this.#counts.applyPush(counts)
     if (replying) return this.#setReplying(replying)
+    this.#changeCount++
     this.#teams.applyChanges(changes)
+    // A ticket that leaves the agent just as it is shown gets no event.
+    const { agent } = this.#desk.account
+    const others = lines.filter(line => line.state !== 'open' || line.agent !== agent).map(line => line.session)
+    this.#desk.reload([...moved, ...others].filter(session => isTicket(this.#own.get(session))))
     for (const inbox of this.#allInboxes) {
       for (const view of lines) inbox.applyChange(rowFromView(view))
       for (const session of [...gone, ...moved]) inbox.remove(session)
@@ -354,7 +406,6 @@ export class Lists extends Observable<ListState> {
     const delay_ms = Math.random() * reloadInterval(RELOAD_SPREAD_MS, this.#desk.state.people.length)
     this.#reloadTimer ??= setTimeout(() => {
       this.#reloadTimer = undefined
-      this.#openLoadedAt = 0
       void this.#refresh()
     }, delay_ms)
   }
@@ -366,9 +417,8 @@ export class Lists extends Observable<ListState> {
   /** Applies the agent's own changes to every list, without waiting for the server's push. */
   #syncOwnRows(mine: Desk['state']['mine']) {
     const before = this.#own
-    this.#open.setVisibleCount(mine.length)
     this.#own = new Map(mine.map(({ session, row }) => [session, row]))
-    for (const [session, row] of this.#own) if (row && row !== before.get(session)) this.#applyOwnRow(row)
+    for (const [session, row] of this.#own) if (row?.at && row !== before.get(session)) this.#applyOwnRow(row)
     for (const session of before.keys()) {
       const row = !this.#own.has(session) && this.#desk.conversation(session).row
       if (row) this.#applyOwnRow(row)
@@ -385,40 +435,65 @@ export class Lists extends Observable<ListState> {
     this.#counts.isPollingOnly = !isLive
     if (!isLive) this.#counts.applyPush(null)
     this.#counts.refreshSoon()
-    // Reload the list, because changes from before the subscription are never pushed.
-    void this.#refresh()
+    // Changes from before the subscription are never pushed.
+    const startedAt = this.#startedAt
+    this.#startedAt = 0
+    void (Date.now() - startedAt < STARTUP_MS ? this.#refreshIfChanged(startedAt) : this.#refresh())
+  }
+
+  /** Reads one row, that of the site's last change, and reloads the lists only if they may be older. */
+  async #refreshIfChanged(loadedAt: number) {
+    const { api } = this.#desk
+    const page = await api.get<InboxPage>('inbox?limit=1').catch(() => null)
+    if (api.isStopped) return
+    const isCurrent = page && !page.partial && (page.lines[0]?.at_ms ?? 0) < loadedAt + api.skewMs - CLOCK_ERROR_MS
+    if (isCurrent && !this.#allInboxes.some(isIncomplete)) this.#scheduleRefresh(0)
+    else await this.#refresh()
   }
 
   // --- Polling
 
-  async #refresh(isPoll = false) {
+  async #refresh(cause: 'click' | 'poll' | 'gap' = 'gap') {
     clearTimeout(this.#timer)
     this.#updateSubscription()
     const refreshId = ++this.#refreshId
     const startedAt = Date.now()
     const { view } = this.#state
     const inbox = this.#inbox()
-    const reload_ms = reloadInterval(RESYNC_MS, this.#desk.state.people.length)
-    const isOpenDue = view === 'mine' || startedAt - this.#openLoadedAt >= reload_ms
+    // Changes to the agent's own conversations are pushed in every view.
+    const isOpenDue =
+      cause === 'gap' ||
+      (view === 'mine' && (cause === 'poll' || !this.#isLive)) ||
+      startedAt - this.#openLoadedAt >= this.#resyncMs ||
+      this.#open.inboxes.some(isIncomplete)
     if (isOpenDue) this.#openLoadedAt = startedAt
     const loadingOpen = isOpenDue && this.#open.load()
     // Finding an agent's closed conversations is the most expensive query, and the socket reports each of them.
-    const isClosedDue = !isPoll || !this.#isLive || this.#closed.isPartial || this.#closed.hasFailed
+    const isClosedDue = cause !== 'poll' || !this.#isLive || isIncomplete(this.#closed)
     if (inbox) await inbox.load()
     else if (view === 'mine') await Promise.all([loadingOpen, isClosedDue && this.#closed.load()])
     else if (view !== 'mentions') await this.#loadResults(view, refreshId)
     if (refreshId !== this.#refreshId) return
     this.#changed()
-    const isPushed = this.#isLive && (inbox || view === 'mine')
-    const resync_ms = view === 'risk' ? RISK_RESYNC_MS : reload_ms
     // Long lists are loaded less often. A request that is slow because of an outage must not delay the recovery.
-    const backoff_ms = 10 * (Date.now() - startedAt)
+    this.#scheduleRefresh(10 * (Date.now() - startedAt))
+  }
+
+  get #resyncMs() {
+    return reloadInterval(RESYNC_MS, this.#desk.state.people.length)
+  }
+
+  #scheduleRefresh(backoff_ms: number) {
+    const { view } = this.#state
+    const isPushed = this.#isLive && (this.#inbox() || view === 'mine')
+    const resync_ms = view === 'risk' ? RISK_RESYNC_MS : this.#resyncMs
     const { isPartial, hasFailed } = this.#computeState()
     const delay_ms =
       isPartial || hasFailed
         ? Math.min(Math.max(RETRY_MS_MIN, backoff_ms), RETRY_MS_MAX)
         : Math.max(isPushed ? resync_ms : POLL_MS, backoff_ms)
-    this.#timer = setTimeout(() => void this.#refresh(true), pollInterval(delay_ms))
+    clearTimeout(this.#timer)
+    this.#timer = setTimeout(() => void this.#refresh('poll'), pollInterval(delay_ms))
   }
 
   async #loadResults(view: ViewId, refreshId: number) {
@@ -502,8 +577,9 @@ export class Lists extends Observable<ListState> {
       // The default order depends on settings that load later.
       const order = this.#orderOf(this.#state.view)
       const isNewOrder = order !== this.#state.order
-      this.#state = { ...this.#state, order, ownRows: this.#computeOwnRows() }
-      if (isNewOrder && this.#inbox()) void this.#refresh()
+      this.#open.update(this.#state.view === 'mine' ? order : null)
+      this.#state = { ...this.#state, order, ...this.#computeOwn() }
+      if (isNewOrder && this.#inbox()) void this.#refresh('click')
       this.#state = this.#computeState()
       this.notify(() => this.#state)
     })
@@ -515,16 +591,20 @@ export class Lists extends Observable<ListState> {
     const inbox = this.#inbox()
     if (inbox) {
       const { isLoaded, hasFailed, isPartial, hasMore } = inbox
-      const entries = inbox.rows.map(row => this.#entryOf({ session: row.session }, row))
+      const rows = inbox.filters.state?.includes('closed') ? this.#withoutUnresolved(inbox.rows) : inbox.rows
+      const entries = rows.map(row => this.#entryOf({ session: row.session }, row))
       const total = Math.max(inbox.total ?? 0, entries.length + (hasMore ? PLACEHOLDER_ROWS : 0))
       return this.#stateWith(entries, { total, isLoaded, hasFailed, isPartial })
     }
     if (view === 'mine') {
-      const isPartial = this.#open.isPartial || this.#closed.isPartial
-      return this.#stateWith(this.#ownEntries(), {
+      const shown = this.#open.inOrder(this.#state.order)
+      const entries = this.#ownEntries(shown)
+      return this.#stateWith(entries, {
+        total: shown.hasMore ? Math.max(this.#state.ownCount, entries.length + 1) : entries.length,
         resolved: this.#resolvedEntries(),
-        isLoaded: isSeatLoaded,
-        isPartial,
+        isLoaded: isSeatLoaded && shown.isLoaded,
+        hasFailed: shown.hasFailed && !shown.isLoaded,
+        isPartial: [...this.#open.inboxes, this.#closed].some(({ isPartial }) => isPartial),
       })
     }
     const found = view === 'mentions' ? mentions.map(mention => this.#mentionResult(mention)).reverse() : this.#results
@@ -548,29 +628,43 @@ export class Lists extends Observable<ListState> {
     }
   }
 
-  #computeOwnRows(): readonly InboxRow[] {
-    const before = new Map(this.#state.ownRows.map(row => [row.session, row]))
-    const rows = this.#desk.state.mine.flatMap(({ session, row }) => {
-      const listed = this.#open.get(session)
-      const merged = row && listed ? mergeRows(listed, row) : (row ?? listed)
-      return merged ? [reuseUnchanged(before.get(session), merged)] : []
-    })
-    return reuseIfEqual(this.#state.ownRows, rows)
+  #computeOwn(): Pick<ListState, 'ownRows' | 'ownCount' | 'ownUnread' | 'ownTotals' | 'ownSince'> {
+    const { site, me } = this.#desk.state
+    const ownRows = reuseIfEqual(this.#state.ownRows, this.#open.rows(this.#state.ownRows))
+    const loadedCount = ownRows.length + this.#loadingOwn.length
+    // Pushed rows do not show whether a list that is partly loaded has grown, but the seat is kept current.
+    const total = site?.seats.find(({ agent }) => agent === me.agent)?.open ?? this.#open.inOrder('last').total ?? 0
+    const ownCount = this.#open.hasMore ? Math.max(loadedCount, total) : loadedCount
+    this.#totals.setNeeded(this.#open.hasMore)
+    if (ownRows !== this.#state.ownRows || ownCount !== this.#state.ownCount) this.#totals.refreshSoon()
+    const ownTotals = this.#totals.value
+    const ownUnread = Math.max(ownRows.filter(row => row.unread > 0).length, ownTotals?.unread ?? 0)
+    return { ownRows, ownCount, ownUnread, ownTotals, ownSince: this.#open.since }
+  }
+
+  get #loadingOwn() {
+    return this.#desk.state.mine.filter(({ session, row }) => !row && !this.#open.get(session))
   }
 
   /** Live chats come before tickets. Conversations whose rows have not loaded yet come last. */
-  #ownEntries(): ListEntry[] {
+  #ownEntries(shown: Inbox): ListEntry[] {
     const compare = compareBy(this.#state.order)
-    const rows = [...this.#state.ownRows].sort((a, b) => Number(isTicket(a)) - Number(isTicket(b)) || compare(a, b))
-    const loading = this.#desk.state.mine.filter(({ session, row }) => !row && !this.#open.get(session))
-    return [...rows.map(row => this.#entryOf({ session: row.session }, row)), ...loading]
+    const rows = this.#state.ownRows
+      .filter(row => !isTicket(row) || this.#own.has(row.session) || shown.get(row.session))
+      .sort((a, b) => Number(isTicket(a)) - Number(isTicket(b)) || compare(a, b))
+    return [...rows.map(row => this.#entryOf({ session: row.session }, row)), ...this.#loadingOwn]
   }
 
   #resolvedEntries(): ListEntry[] {
     const midnight = startOfDay(Date.now(), 0, siteZone(this.#desk.state.site?.rules?.hours))
-    return this.#closed.rows
+    return this.#withoutUnresolved(this.#closed.rows)
       .filter(({ session, at }) => at >= midnight && !this.#own.has(session))
       .map(row => this.#entryOf({ session: row.session }, row))
+  }
+
+  /** A node omits spam, merged tickets and side conversations, but a pushed row does not say why it is closed. */
+  #withoutUnresolved(rows: readonly InboxRow[]): InboxRow[] {
+    return rows.filter(row => !this.#desk.tickets.isClosedUnresolved(row))
   }
 
   /** Returns the same object while nothing has changed, so that its row is not rendered again. */
@@ -584,6 +678,8 @@ export class Lists extends Observable<ListState> {
     return entry
   }
 }
+
+const isIncomplete = ({ isPartial, hasFailed }: Inbox) => isPartial || hasFailed
 
 /** Compares by identity, because a list can have 10,000 entries. */
 const reuseIfEqual = <T>(before: readonly T[], next: readonly T[]): readonly T[] =>

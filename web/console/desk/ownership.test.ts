@@ -7,8 +7,9 @@ const on = { rules: ticketRules() } as DeskView
 const full: SeatView = { agent: 'a2', state: 'online', reachable: true, open: 6, offered: 0, capacity: 6, teams: [] }
 
 it('counts only chats toward capacity with ticket ownership', () => {
-  const mine = ['web', 'app', 'email', 'wechat'].map(channel => ({ row: { channel } }))
-  expect([ownLoad(on, mine), ownLoad(null, mine)]).toEqual([2, 4])
+  const mine = ['web', 'app', 'email', 'wechat'].map(channel => ({ channel }))
+  const own = { ownRows: mine, ownCount: 4 }
+  expect([ownLoad(on, own), ownLoad(null, own)]).toEqual([2, 4])
   expect([seatLoad({ ...full, tickets: 4 }), seatLoad(full)]).toEqual([2, 6])
 })
 

@@ -2,6 +2,8 @@
 import type { ConversationView, DeskView, SeatView } from '../../api/types.ts'
 
 type Row = { channel: string } | null | undefined
+/** The agent's conversations. `ownRows` has every live chat, but may lack tickets. */
+type Own = { ownRows: readonly Row[]; ownCount: number }
 
 export const isTicket = (row: Row) => !!row && row.channel !== 'web' && row.channel !== 'app'
 export const isEmailTicket = (view: ConversationView | null) => view?.channel === 'email' && Boolean(view.link)
@@ -22,8 +24,11 @@ export const needsReopening = (view: ConversationView | null) => view?.state ===
 export const seatLoad = ({ open, tickets }: SeatView) => open - (tickets ?? 0)
 
 /** The same for this agent, whose conversations are more current than their seat. */
-export const ownLoad = (site: DeskView | null, mine: readonly { row: Row }[]) =>
-  hasOwnership(site) ? mine.filter(({ row }) => row && !isTicket(row)).length : mine.length
+export const ownLoad = (site: DeskView | null, own: Own) => (hasOwnership(site) ? chatCount(own) : own.ownCount)
+
+export const chatCount = ({ ownRows }: Own) => ownRows.filter(row => row && !isTicket(row)).length
+/** Unless a ticket is loaded, the conversations without a row are chats that are still loading. */
+export const ticketCount = (own: Own) => (own.ownRows.some(isTicket) ? own.ownCount - chatCount(own) : 0)
 
 export const isOffline = ({ state, reachable }: SeatView) => state === 'offline' || reachable === false
 export const isPresent = (seat: SeatView) => !isOffline(seat) && seat.state !== 'away' && !seat.out_of_office

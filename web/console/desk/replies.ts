@@ -3,6 +3,7 @@
 import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
 import type { SiteApi } from '../../api/site-api.ts'
 import type { CannedView, MacroView, ProfileView } from '../../api/types.ts'
+import { ApiError } from '../../protocol/api.ts'
 import type { EmailEnvelope } from '../../protocol/frames.ts'
 
 const FRESH_MS = 60_000
@@ -77,13 +78,18 @@ export class Replies {
     this.cached = { ...this.cached, canned }
   }
 
-  /** Returns false if the macro stopped before its last step. It does not resolve over a message after `seen`. */
-  runMacro(session: string, { name }: MacroView, seen: number, email?: EmailEnvelope): Promise<boolean> {
+  /** Returns the key of the error message, or null if every step ran. It does not resolve over a message after `seen`. */
+  runMacro(session: string, { name }: MacroView, seen: number, email?: EmailEnvelope) {
     const body = email && { to: email.to, cc: email.cc, bcc: email.bcc }
     const path = `conversations/${session}/${email ? 'emails/' : ''}macros/${encodeURIComponent(name)}?seen=${seen}`
     return this.#api.writeWithRetry('POST', path, body).then(
-      () => true,
-      () => false,
+      () => null,
+      async error => {
+        const type = error instanceof ApiError ? (await error.problem()).type : ''
+        return type?.endsWith(':transfer-unavailable')
+          ? ('transfer.failed' as const)
+          : ('composer.macro_failed' as const)
+      },
     )
   }
 }

@@ -19,6 +19,9 @@ test.each([
   ['agent', '…ders](https://a.example) ‹or› [this](https://b.ex…', '…ders (https://a.example) ‹or› this…'],
   ['agent', '2**3 is ‹eight›', '2**3 is ‹eight›'],
   ['visitor', 'Is **‹this›** bold?', 'Is **‹this›** bold?'],
+  ['visitor', 'Kettle of ‹Olga›\n‹Olga› Müller ‹olga›@home.example\n care@shop.example', 'Kettle of ‹Olga›'],
+  ['visitor', '‹Kettle›\nOlga ‹Müller› o@home.example\n care@shop.example', '‹Kettle› · Olga ‹Müller› o@home.example'],
+  ['visitor', 'Hello\nmy ‹kettle› leaks', 'Hello\nmy ‹kettle› leaks'],
 ] as const)('the %s snippet %j becomes %j', (by, marked, plain) => {
   expect(strip(by, marked)).toBe(plain)
 })

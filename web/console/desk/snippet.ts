@@ -6,8 +6,11 @@ type Snippet = HitView['snippet']
 
 /** The server puts this where it truncates a message. */
 const ELLIPSIS = '…'
+/** An email's headers are indexed as its subject, followed by one line for each name and address. */
+const HEADERS = /^.*(\n.* \S+@\S+)+(\n\S+@\S+|\n.*…|\n)?$/
 
 export function plainSnippet({ by, snippet }: Pick<HitView, 'by' | 'snippet'>): Snippet {
+  if (HEADERS.test(snippet.map(part => part.text).join(''))) snippet = matchingLines(snippet)
   // Visitors' messages are shown as they were typed.
   if (by === 'visitor') return snippet
   // Hits do not distinguish bots from other system authors.
@@ -25,6 +28,25 @@ export function plainSnippet({ by, snippet }: Pick<HitView, 'by' | 'snippet'>): 
     end = start + part.text.length
   }
   return [...parts, { text: text.slice(end), found: false }].filter(part => part.text)
+}
+
+/** Keeps the lines that have a match which no earlier line has, or else the first line. */
+function matchingLines(snippet: Snippet): Snippet {
+  const lines: Snippet[number][][] = [[]]
+  for (const { text, found } of snippet)
+    for (const [at, piece] of text.split('\n').entries()) {
+      if (at > 0) lines.push([])
+      const shown = at > 0 ? piece.trimStart() : piece
+      if (shown) lines.at(-1)?.push({ text: shown, found })
+    }
+  const matches = new Set<string>()
+  const kept = lines.filter(line => {
+    const { size } = matches
+    for (const { text, found } of line) if (found) matches.add(text.toLowerCase())
+    return matches.size > size
+  })
+  if (kept.length === 0) return lines[0] ?? []
+  return kept.flatMap((line, at) => (at > 0 ? [{ text: ' · ', found: false }, ...line] : line))
 }
 
 function stripMarks(excerpt: string, isTyped: boolean): string {

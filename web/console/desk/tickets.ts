@@ -13,7 +13,7 @@ export type Ticket = SiteResponse<'TicketView'>
 export type Marks = Pick<Ticket, 'subject' | 'priority' | 'waiting' | 'spam' | 'unread' | 'undelivered'>
 type Row = Pick<InboxRow, 'session' | 'state' | 'at' | 'marks' | 'ticketHead'> & Partial<Pick<InboxRow, 'waitingSince'>>
 
-/** Rows that appear together share a request. */
+/** A list's rows that appear together share a request. The open conversation brings its own ticket. */
 const SETTLE_MS = 300
 /** The minimum request intervals: for a row that is new or changed state, and for one with only new activity. */
 const NEW_EVERY_MS = 5000
@@ -65,6 +65,13 @@ export class Tickets extends Observable<object> {
     return this.#cache.get(session)?.ticket
   }
 
+  /** Whether a closed row is known to be spam, merged or a side conversation, which count as no resolution. */
+  isClosedUnresolved(row: Row): boolean {
+    const ticket = row.state === 'closed' ? this.get(row.session) : undefined
+    // An outdated ticket must not hide its row, because only visible rows are loaded again.
+    return Boolean(ticket?.spam || ticket?.side || ticket?.merge_target) && this.#intervalFor(row) === Infinity
+  }
+
   /** Reports the rows that a part of the page shows. */
   setVisible(part: 'conversation' | 'list', rows: readonly Row[]): void {
     this.#visible.set(part, rows)
@@ -76,6 +83,13 @@ export class Tickets extends Observable<object> {
   markBrowsing(): void {
     this.#browsedAt = Date.now()
     this.#schedule()
+  }
+
+  /** Stores a ticket that arrived with its conversation, whose row is `own`. */
+  add(own: Row, ticket: Ticket): void {
+    const visible = this.#rows.find(({ session }) => session === own.session) ?? own
+    this.#store({ ...visible, state: own.state, ticketHead: own.ticketHead }, ticket, false)
+    this.#finishLoad()
   }
 
   /** Loads these tickets again as soon as they are visible, because the agent has changed them. */
@@ -161,17 +175,24 @@ export class Tickets extends Observable<object> {
     const page = await this.#api.get<SiteResponse<'Tickets'>>(path).catch(() => null)
     this.#requestsInFlight--
     for (const row of rows) {
-      const known = this.#cache.get(row.session)
       const found = page?.tickets.find(({ session }) => session === row.session)
-      const hasFailed = !page || page.partial
-      // The desk numbers a conversation a moment after it begins, so a missing number is requested once more.
-      const mayGetNumber =
-        found?.number === null && ['waiting', 'open'].includes(row.state) && known?.row.state !== row.state
-      const ticket =
-        hasFailed && !found?.number ? (known?.ticket ?? found) : found && reuseUnchanged(known?.ticket, found)
-      this.#cache.delete(row.session)
-      this.#cache.set(row.session, { row, ticket, isComplete: !hasFailed && !mayGetNumber })
+      this.#store(row, found, !page || page.partial)
     }
+    this.#finishLoad()
+  }
+
+  #store(row: Row, found: Ticket | undefined, hasFailed: boolean) {
+    const known = this.#cache.get(row.session)
+    // The desk numbers a conversation a moment after it begins, so a missing number is requested once more.
+    const mayGetNumber =
+      found?.number === null && ['waiting', 'open'].includes(row.state) && known?.row.state !== row.state
+    const ticket =
+      hasFailed && !found?.number ? (known?.ticket ?? found) : found && reuseUnchanged(known?.ticket, found)
+    this.#cache.delete(row.session)
+    this.#cache.set(row.session, { row, ticket, isComplete: !hasFailed && !mayGetNumber })
+  }
+
+  #finishLoad() {
     for (const session of [...this.#cache.keys()].slice(0, -CACHED_MAX)) this.#cache.delete(session)
     this.#copyMarks()
     this.#publish()

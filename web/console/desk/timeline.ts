@@ -51,8 +51,6 @@ export interface MessageItem extends Item {
   isUnread?: true
   /** When it was last queued again after a failure. */
   resentAt?: number
-  /** When its delivery last failed. */
-  failedAt?: number
   /** The detail of a bounce after which the email was resent to only some recipients. */
   resentAfter?: string | undefined
   failure: OutboxEntry['failure'] | null
@@ -233,7 +231,6 @@ function applyDelivery(
     return
   }
   if (delivery.state === 'queued') item.resentAt = at
-  if (delivery.state === 'failed') item.failedAt = at
   if (delivery.state === 'queued' && item.outbound?.reason === 'some_recipients')
     item.resentAfter = item.outbound.detail
   const state = of <= input.visitorRead ? 'read' : item.isReceived ? 'delivered' : 'sent'

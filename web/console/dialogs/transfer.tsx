@@ -35,7 +35,8 @@ function TransferPicker({ session }: { session: string }) {
       isTicket={isTicket(view)}
       owner={view?.agent}
       includesMe={!conversation.isMine}
-      includesTeams={view?.state === 'open' || view?.state === 'bot'}
+      includesTeams={view?.state === 'open' || view?.state === 'bot' || view?.state === 'waiting'}
+      isQueued={view?.state === 'waiting'}
       onPick={to => screen.transfer({ ...to, ...(note.trim() && { note: note.trim() }) })}
     >
       <TransferNote session={session} note={note} canSummarize={isEncrypted === false} onChange={setNote} />
@@ -49,8 +50,10 @@ interface RecipientPickerProps {
   /** The agent who has the conversation. */
   owner?: string | null | undefined
   includesMe: boolean
-  /** Also offers the teams and the queue. The server accepts them only for a conversation that an agent or bot has. */
+  /** Also offers the teams and the queue. */
   includesTeams: boolean
+  /** Omits the queue, because the conversation is already there. */
+  isQueued?: boolean
   onPick(to: Recipient): void
   children?: ComponentChildren
 }
@@ -61,6 +64,7 @@ export function RecipientPicker({
   owner,
   includesMe,
   includesTeams,
+  isQueued,
   onPick,
   children,
 }: RecipientPickerProps) {
@@ -78,7 +82,7 @@ export function RecipientPicker({
       groups={[
         { title: t('transfer.teams'), options: includesTeams ? matching(teams) : [] },
         { title: t('transfer.teammates'), options: matching(includesMe ? [self, ...teammates] : teammates) },
-        { options: includesTeams ? matching([queue]) : [] },
+        { options: includesTeams && !isQueued ? matching([queue]) : [] },
       ]}
     >
       {children}

@@ -65,10 +65,8 @@ function OwnerChoices({ view }: { view: ConversationView }) {
       pick: screen.can('take') || screen.can('takeOver') ? take : self.pick,
     },
     ...teammates,
-    // The server accepts a team or the queue only for a conversation that an agent or bot has.
-    ...(view.state === 'open' || view.state === 'bot'
-      ? [...teams, { ...queue, text: t('inbox.unassigned'), hint: queue.text }]
-      : []),
+    ...teams,
+    ...(view.state !== 'waiting' ? [{ ...queue, text: t('inbox.unassigned'), hint: queue.text }] : []),
   ].filter(({ text }) => matchesQuery(text, query))
   const onKeyDown = (event: KeyboardEvent) => {
     if (isComposing(event) || event.key === 'ArrowLeft' || event.key === 'ArrowRight') event.stopPropagation()
@@ -99,7 +97,11 @@ function OwnerChoices({ view }: { view: ConversationView }) {
       </p>
       <div ref={menu} role="menu" aria-label={t('transfer.assign_title')}>
         {options.map(option => (
-          <Choice key={option.key} option={option} isOwner={option.key === `agent ${view.agent}`} />
+          <Choice
+            key={option.key}
+            option={option}
+            isOwner={option.key === `agent ${view.state === 'snoozed' ? view.last_agent : view.agent}`}
+          />
         ))}
         <MenuItem icon={pen} onPick={() => screen.open('transfer')}>
           {t('email_card.assign_with_note')}

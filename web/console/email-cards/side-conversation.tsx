@@ -26,11 +26,11 @@ export function SideConversation({ session, customer, head }: SideConversationPr
   const screen = useScreen()
   const conversation = screen.desk.conversation(session)
   const state = useStore(conversation)
-  const emails = useEmails(screen.desk.api, state)
+  const emails = useEmails(state)
   const draft = useDraft(session)
   const { side } = useStore(screen)
   const [isOpen, setOpen] = useState(false)
-  useEffect(() => void conversation.refresh(), [conversation, head])
+  useLayoutEffect(() => void conversation.refresh(), [conversation, head])
   const element = useShown(
     conversation,
     state.items.reduce((last, { seq }) => Math.max(last, seq ?? 0), 0),

@@ -1,10 +1,10 @@
-import { ADDRESS_CHANGE, serverResponseOf } from '../channel/bounce.ts'
+import { serverResponseOf } from '../channel/bounce.ts'
 import { NoteText } from '../conversation/note-text.tsx'
 import { useCardWords } from './words.ts'
 
 /** These notes have no `cid` that names them, so their text identifies them. */
 const NOTES = [
-  ['address_changed', ADDRESS_CHANGE],
+  ['address_changed', /^The customer's address was changed from (?<before>\S+) to (?<after>\S+)\.$/],
   ['not_emailed', /^The reply could not be emailed: (?<reason>.*)$/s],
   ['earlier_not_emailed', /^An earlier reply could not be emailed to (?<address>\S+): (?<reason>.*)$/s],
 ] as const

@@ -11,6 +11,7 @@ import type { ConversationState } from '../desk/conversation.ts'
 import { marksOf, type Ticket } from '../desk/tickets.ts'
 import { ReviewTag, TicketNumber } from '../ticket-tags.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
+import { useLeftOutCustomer } from './left-out-customer.ts'
 import { Owner } from './owner-menu.tsx'
 import './ticket-facts.css'
 import { useCardWords } from './words.ts'
@@ -25,6 +26,7 @@ export function TicketFacts({ state, ticket }: { state: ConversationState; ticke
   useStore(lists)
   const { view, session } = state
   const mailbox = useAccountName(view?.link?.account ?? '')
+  useLeftOutCustomer(state, ticket?.side === true)
   if (!view) return null
   const marks = marksOf(view)
   return (

@@ -2,7 +2,7 @@ import { CAPACITY_MAX } from '../../api/people.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { useStore } from '../../ui/store.ts'
 import { timeFormats } from '../../ui/times.ts'
-import { hasOwnership, isTicket } from '../desk/ownership.ts'
+import { chatCount, hasOwnership, ticketCount } from '../desk/ownership.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import type { Group } from './layout.ts'
 
@@ -13,7 +13,7 @@ const METER_SLOTS_MAX = 12
 export function GroupTitle({ group, now }: { group: Group; now: number }) {
   const t = useWords()
   const { site, me } = useDesk()
-  const { ownRows } = useStore(useScreen().lists)
+  const lists = useStore(useScreen().lists)
   if (typeof group === 'object') {
     return (
       <p class="day group-title" role="presentation">
@@ -28,7 +28,7 @@ export function GroupTitle({ group, now }: { group: Group; now: number }) {
       </p>
     )
   }
-  const n = ownRows.filter(row => isTicket(row) === (group === 'tickets')).length
+  const n = group === 'tickets' ? ticketCount(lists) : chatCount(lists)
   const all = site?.seats.find(({ agent }) => agent === me.agent)?.capacity ?? CAPACITY_MAX
   const hasSlots = group === 'chats' && hasOwnership(site) && all < CAPACITY_MAX
   return (

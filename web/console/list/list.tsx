@@ -41,11 +41,12 @@ export function ConversationList() {
   const t = useWords()
   const screen = useScreen()
   const hasSiteKeys = useStore(screen.desk.encryption).status !== 'none'
-  const { view, order, saved } = useStore(screen.lists)
+  const lists = useStore(screen.lists)
+  const { view, order, saved } = lists
   const { activeSession } = useStore(screen)
-  const { offers, site, hasMissedOffer, me, mine } = useDesk()
+  const { offers, site, hasMissedOffer, me } = useDesk()
   const seat = site?.seats.find(({ agent }) => agent === me.agent)
-  const isFull = site && seat && ownLoad(site, mine) >= seat.capacity
+  const isFull = site && seat && ownLoad(site, lists) >= seat.capacity
   const title = titleOf(view, t, site?.teams ?? [], screen.lists)
   const filters = filtersOf(view, saved)
   const canOrder = view === 'mine' || (filters !== null && !isSearch(filters) && hasOrder(filters))

@@ -22,7 +22,7 @@ import { Icon } from '../../ui/icon.tsx'
 import { keyLabels } from '../../ui/keys.ts'
 import { useStore } from '../../ui/store.ts'
 import { type Count, siteCount } from '../desk/counts.ts'
-import { hasOwnership, isTicket, ownLoad } from '../desk/ownership.ts'
+import { hasOwnership, ownLoad, ticketCount } from '../desk/ownership.ts'
 import type { ViewId } from '../desk/views.ts'
 import { CountBadge } from '../outage/count-badge.tsx'
 import { isAdmin, isSupervisor } from '../permissions.ts'
@@ -35,8 +35,8 @@ import './sidebar.css'
 export function Sidebar() {
   const t = useWords()
   const screen = useScreen()
-  const { site, mine, mentions, me, isSeatLoaded, hasSla } = useDesk()
-  const { saved, viewCounts } = useStore(screen.lists)
+  const { site, mentions, me, isSeatLoaded, hasSla } = useDesk()
+  const { saved, viewCounts, ownCount } = useStore(screen.lists)
   const isViewer = me.role === 'viewer' && isSeatLoaded
   const seat = site?.seats.find(({ agent }) => agent === me.agent)
   const countOf = (team: string) =>
@@ -53,7 +53,7 @@ export function Sidebar() {
         <kbd>{keyLabels('ctrl k').join(' ')}</kbd>
       </button>
       {!isViewer && (
-        <NavItem view="mine" icon={inbox} count={{ value: mine.length, accuracy: 'exact' }}>
+        <NavItem view="mine" icon={inbox} count={{ value: ownCount, accuracy: 'exact' }}>
           {t('inbox.mine')}
         </NavItem>
       )}
@@ -233,11 +233,11 @@ const SEGMENTS_MAX = 12
 
 function CapacityMeter({ capacity }: { capacity: number }) {
   const t = useWords()
-  const { site, mine } = useDesk()
-  const { ownRows } = useStore(useScreen().lists)
-  const open = ownLoad(site, mine)
+  const { site } = useDesk()
+  const lists = useStore(useScreen().lists)
+  const open = ownLoad(site, lists)
   // Owned tickets use no capacity, so they are counted apart from the chats.
-  const tickets = hasOwnership(site) ? ownRows.filter(isTicket).length : 0
+  const tickets = hasOwnership(site) ? ticketCount(lists) : 0
   const unit = tickets > 0 ? 'chat_' : ''
   return (
     <div class="capacity">

@@ -97,7 +97,10 @@ export function StatusMenu() {
               {t(me.role === 'supervisor' ? 'action.reports' : 'action.admin')}
             </MenuItem>
           )}
-          <MenuItem icon={logout} onPick={() => void screen.desk.logout()}>
+          <MenuItem
+            icon={logout}
+            onPick={() => (screen.desk.drafts.unsentCount ? screen.open('signOut') : void screen.desk.logout())}
+          >
             {t('sign_in.sign_out')}
           </MenuItem>
         </>

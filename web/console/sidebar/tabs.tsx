@@ -18,12 +18,11 @@ const TABS = [
 export function Tabs() {
   const t = useWords()
   const screen = useScreen()
-  const { view: listView, viewCounts, ownRows } = useStore(screen.lists)
+  const { view: listView, viewCounts, ownUnread } = useStore(screen.lists)
   const view = useStore(screen).page ? null : listView
   const { site } = useDesk()
-  const unread = ownRows.filter(row => row.unread > 0).length
   const counts: Partial<Record<ViewId, Count | null>> = {
-    mine: { value: unread, accuracy: 'exact' },
+    mine: { value: ownUnread, accuracy: 'exact' },
     waiting: siteCount(viewCounts, ({ waiting }) => waiting, site?.queued),
   }
   return (

@@ -1,6 +1,6 @@
 // Defines each preview state of the console as a site's data and the agent's actions.
 import type { OnlineView, Role } from '../../api/types.ts'
-import { runBulk } from '../bulk/runner.ts'
+import { eligibleFor, runBulk } from '../bulk/runner.ts'
 import type { Screen } from '../screen.ts'
 import { BOT, type FakeSite, minutes } from '../testing/fake-site.ts'
 import { channelStates } from './channel-states.ts'
@@ -395,8 +395,12 @@ export const states: Record<string, State> = {
   bulk: checked(() => waitForElement('.bulk')),
   'bulk-resolve': checked(screen => screen.open('bulkResolve')),
   'bulk-label': checked(screen => screen.open('bulkLabel')),
-  'bulk-failed': checked(screen => {
+  'bulk-failed': checked((screen, site) => {
+    const [resolved = '', ...others] = eligibleFor(screen, 'snooze')
     runBulk(screen, { kind: 'snooze', until: Date.now() + minutes(60) })
+    // One failure is final, and two can be retried.
+    site.append(resolved, { kind: 'closed' })
+    site.unavailableSessions = others.slice(0, 2)
     return waitForElement('.bulk-failures')
   }),
   outage: {

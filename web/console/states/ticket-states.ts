@@ -223,8 +223,17 @@ export const ticketStates: Record<string, State> = {
     async act(screen) {
       screen.openView('resolved')
       screen.select('label')
-      while (!document.querySelector('.resolved-line') || !screen.desk.tickets.get('invoice'))
-        await new Promise(resolve => setTimeout(resolve, 20))
+      await waitFor('.resolved-line')
+    },
+  },
+  'ticket-merged': {
+    site(site) {
+      tickets(site)
+      resolveTickets(site)
+    },
+    async act(screen) {
+      screen.openView('filter:channel=email')
+      await waitFor('#row-again .row-details [title*="#1042"]')
     },
   },
   'ticket-forward': {

@@ -70,10 +70,11 @@ it.each([
   expect((await page.locator('main > :has([role=log])').boundingBox())?.height).toBeGreaterThanOrEqual(heightMin)
 })
 
-it('Resolved has days and merge targets, and a ticket can be reopened', async () => {
+it('Resolved has days and omits merged tickets, and a ticket can be reopened', async () => {
   const { page } = await screens.window(LAPTOP)
   await screens.show(page, { state: 'ticket-resolved' })
-  await page.locator('#row-again').getByText('Merged into #1042').waitFor()
+  await page.locator('#row-wash').getByText('Resolved by Alder').waitFor()
+  await page.locator('#row-again').waitFor({ state: 'detached' })
   expect(await page.locator('.group-title').count()).toBe(2)
   const line = page.locator('.resolved-line', { hasText: 'Resolved by you' })
   await line.getByRole('button', { name: 'Reopen' }).click()
@@ -107,6 +108,8 @@ it('a side conversation that was shown is resolved with its ticket', async () =>
     .getByText(/unread/)
     .waitFor({ state: 'detached' })
   await page.getByRole('button', { name: 'Resolve', exact: true }).click()
+  const question = page.getByRole('dialog', { name: "Your reply hasn't been sent" })
+  await question.getByRole('button', { name: 'Resolve', exact: true }).click()
   await expect.poll(() => page.evaluate(() => site.sessions.get('depot')?.view.state)).toBe('closed')
 })
 
@@ -159,9 +162,10 @@ it.each([
     .toEqual(['reopened', 'assigned', 'message', ...more])
 })
 
-it('a merged ticket opens with the note field', async () => {
+it('a merged ticket names its target in a list, and opens with the note field', async () => {
   const { page } = await screens.window(LAPTOP)
-  await screens.show(page, { state: 'ticket-resolved' })
+  await screens.show(page, { state: 'ticket-merged' })
+  await page.locator('#row-again').getByText('Merged into #1042').waitFor()
   await page.locator('#row-again').click()
   await page.getByRole('button', { name: 'Open #1042' }).waitFor()
   await page.locator('.email-composer.private').waitFor()

@@ -33,3 +33,8 @@ it('knows that an offline agent is out of office', () => {
   const seats = [SEATS[1], { ...SEATS[0], out_of_office: true }]
   expect(listAgents(seats, [], '', 'en')).toMatchObject([{ isOutOfOffice: false }, { isOutOfOffice: true }])
 })
+
+it('leaves out a teammate who has not accepted their invitation', () => {
+  const invited = { agent: 'a1', name: 'Ivo', role: 'agent', suspended: false, invited: true } as const
+  expect(listAgents(SEATS, [invited], '', 'en').map(({ agent }) => agent)).toEqual(['a4', 'a3', 'a2'])
+})

@@ -39,6 +39,7 @@ export function listAgents(
   const { compare } = new Intl.Collator(locale, { numeric: true })
   return seats
     .filter(({ agent, teams, open }) => (!team || teams.includes(team)) && (open > 0 || !byId.get(agent)?.suspended))
+    .filter(({ agent, state }) => state !== 'offline' || !byId.get(agent)?.invited)
     .map(seat => {
       const { agent, tickets = 0 } = seat
       const capacity = seat.capacity < CAPACITY_MAX ? seat.capacity : Number.POSITIVE_INFINITY

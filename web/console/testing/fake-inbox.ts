@@ -11,11 +11,13 @@ type StoredRow = { row: InboxRow; view: LineView }
 /** Rows are cached for each state of a session, because there may be 10,000. */
 const cache = new WeakMap<object, StoredRow>()
 
-function toStoredRow({ view, events, team: sessionTeam }: FakeSession): StoredRow {
+function toStoredRow({ view, events, team: sessionTeam, sla }: FakeSession): StoredRow {
   const team = sessionTeam ?? null
   const known = cache.get(view)
   if (known) return known
-  const row = { ...rowFromConversation(view, events.slice(-20)), team }
+  const shown = rowFromConversation(view, events.slice(-20))
+  const labeled = events.at(-1)?.kind === 'label' && events.at(-1)?.ts
+  const row = { ...shown, team, at: labeled || shown.at, sla: (shown.waitingSince && sla) || null }
   const wire: LineView = {
     session: view.session,
     visitor: view.visitor,
@@ -32,6 +34,8 @@ function toStoredRow({ view, events, team: sessionTeam }: FakeSession): StoredRo
     by: row.by,
     author: row.author,
     at_ms: row.at,
+    message_ms: shown.at,
+    ...(row.sla && { sla: row.sla }),
     waits_since_ms: row.waitingSince,
     unread: row.unread,
     score: row.score,
@@ -53,9 +57,10 @@ function listOf(sessions: readonly FakeSession[], query: URLSearchParams): Store
   for (const name of ['after', 'limit']) params.delete(name)
   const key = params.toString()
   const isSame = last?.key === key && sessions.length === last.views.length
-  if (last && isSame && sessions.every(({ view }, at) => view === last?.views[at])) return last.found
+  if (last && isSame && !query.has('sla') && sessions.every(({ view }, at) => view === last?.views[at]))
+    return last.found
   const who = query.get('who')?.toLowerCase() ?? ''
-  for (const name of ['sort', 'who']) params.delete(name)
+  for (const name of ['sort', 'who', 'count_unread']) params.delete(name)
   const filters = filtersOf(`filter:${params}`, []) ?? {}
   const compare = compareBy((query.get('sort') ?? 'last') as Order)
   const found = sessions
@@ -80,6 +85,7 @@ export function inboxPage(sessions: Iterable<FakeSession>, query: URLSearchParam
     lines: page.map(({ view }) => view),
     next: page.length < rest.length ? JSON.stringify({ waitingSince, at, session, sla }) : null,
     total: isCounted({ state: query.get('state') ?? undefined }) ? found.length : null,
+    ...(query.has('count_unread') && { unread: found.filter(({ row }) => row.unread > 0).length }),
     partial: false,
   }
 }

@@ -15,14 +15,17 @@ import type {
   SuggestedReply,
 } from '../../api/types.ts'
 import type { LineView, ListFilter, Offer, Seat } from '../../protocol/agent-frames.ts'
-import type { BotRecord, SendBody, ServerFrame, SessionEvent } from '../../protocol/frames.ts'
+import type { BotRecord, Requests, SendBody, ServerFrame, SessionEvent } from '../../protocol/frames.ts'
 import type { Connect, TransportEvents } from '../../protocol/transport.ts'
+import { isTicket } from '../desk/ownership.ts'
 import type { Ticket } from '../desk/tickets.ts'
 import type { SavedView } from '../desk/views.ts'
 import { FakeAssist } from './fake-assist.ts'
 import { inboxCounts, inboxPage, lineView } from './fake-inbox.ts'
 
 export interface FakeSession {
+  /** The deadlines while a reply is due. */
+  sla?: LineView['sla']
   view: ConversationView
   events: SessionEvent[]
   team?: string
@@ -78,6 +81,8 @@ export class FakeSite {
   urls: URL[] = []
   /** The sessions of a shard that has no leader. */
   unavailableSessions: readonly string[] = []
+  /** The parts of a conversation's pane that cannot be read. */
+  missingParts: readonly string[] = []
   /** The server's clock. */
   now = () => Date.now()
   #random: () => number
@@ -85,6 +90,8 @@ export class FakeSite {
   /** The sockets that subscribe to inbox changes. */
   #inboxSubscribers = new Map<TransportEvents, readonly ListFilter[] | undefined>()
   #changed = new Set<string>()
+  /** The tickets whose events are not pushed until a ping names them. */
+  #deferred = new Set<string>()
   #responses = new Map<string, FakeResponse>()
 
   constructor(random: () => number = Math.random) {
@@ -130,7 +137,8 @@ export class FakeSite {
     // The agent receives the events of their own conversations, and changes of state.
     const isPushed =
       stored.view.agent === 'a1' || ['closed', 'snoozed', 'queued', 'reopened', 'assigned'].includes(event.kind)
-    if (isPushed) this.push({ event: fullEvent })
+    if (isPushed && !this.#deferred.has(session)) this.push({ event: fullEvent })
+    if (stored.view.agent !== 'a1') this.#deferred.delete(session)
     return fullEvent
   }
 
@@ -242,9 +250,14 @@ export class FakeSite {
         const { id, hello, ping, inbox } = JSON.parse(text)
         if (hello) {
           this.#sockets.add(events)
-          this.#welcome(id, hello.resume ?? [], sendFrame)
-        } else if (ping) sendFrame({ id, pong: { heads: [] } })
-        else if (inbox) {
+          this.#welcome(id, hello, sendFrame)
+        } else if (ping) {
+          for (const { session, seq } of ping.heads ?? []) {
+            const events = this.#deferred.delete(session) ? this.sessions.get(session)?.events : undefined
+            for (const event of events?.slice(seq) ?? []) sendFrame({ event })
+          }
+          sendFrame({ id, pong: { heads: [] } })
+        } else if (inbox) {
           if (inbox.on) this.#inboxSubscribers.set(events, inbox.lists)
           else this.#inboxSubscribers.delete(events)
           sendFrame({ id, ok: {} })
@@ -253,8 +266,12 @@ export class FakeSite {
     }
   }
 
-  #welcome(id: number, resume: { session: string; seq: number }[], sendFrame: (frame: ServerFrame) => void) {
-    const mine = [...this.sessions.values()].filter(({ view }) => view.state === 'open' && view.agent === 'a1')
+  #welcome(id: number, { resume = [], defer_tickets }: Requests['hello'], sendFrame: (frame: ServerFrame) => void) {
+    const own = [...this.sessions.values()].filter(({ view }) => view.state === 'open' && view.agent === 'a1')
+    const isDeferred = ({ view }: FakeSession) =>
+      defer_tickets && isTicket(view) && !resume.some(({ session }) => session === view.session)
+    this.#deferred = new Set(own.filter(isDeferred).map(({ view }) => view.session))
+    const mine = own.filter(each => !isDeferred(each))
     const sessions = mine.map(({ view }) => ({ session: view.session, head: view.head }))
     sendFrame({ id, welcome: { node: 'n1', ping_s: 15, sessions } })
     for (const { view, events } of mine) {
@@ -417,6 +434,26 @@ export class FakeSite {
       .sort((a, b) => b.ts - a.ts)
   }
 
+  #pane(stored: FakeSession, query: URLSearchParams) {
+    const { session } = stored.view
+    const ticket = this.tickets.find(each => each.session === session)
+    const isSide = (other: string) =>
+      this.tickets.some(each => each.session === other && each.side && each.linked?.[0] === session)
+    const parts: Record<string, unknown> = {
+      conversation: stored.view,
+      customer: this.fixed.get(`conversations/${session}/customer`),
+      emails: this.fixed.get(`conversations/${session}/emails`),
+      ticket: ticket && { ticket, sides: ticket.side ? [] : (ticket.linked ?? []).filter(isSide) },
+      sla: lineView(stored).sla,
+      presence: { visitors: this.online.filter(each => each.session === session), partial: false },
+    }
+    const include = query.get('include')?.split(',') ?? []
+    const missing = include.filter(part => this.missingParts.includes(part))
+    const found = include.filter(part => !missing.includes(part)).map(part => [part, parts[part] ?? null])
+    const events = include.includes('conversation') ? stored.events.slice(Number(query.get('after'))).slice(-100) : []
+    return { ...Object.fromEntries(found), events, missing }
+  }
+
   #respondForSession(
     method: string,
     session: string,
@@ -426,6 +463,7 @@ export class FakeSite {
   ): FakeResponse {
     const stored = this.sessions.get(session)
     if (!stored || action === 'customer') return { status: 404 }
+    if (action === 'pane') return { status: 200, body: this.#pane(stored, query) }
     const from = { kind: 'agent', id: 'a1' } as const
     if (action === 'events' && method === 'GET') {
       const [after, before, limit] = ['after', 'before', 'limit'].map(name => Number(query.get(name) ?? 0))

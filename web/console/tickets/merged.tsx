@@ -1,5 +1,5 @@
 // Shows how the open conversation was merged with others.
-import { useEffect } from 'preact/hooks'
+import { useEffect, useLayoutEffect } from 'preact/hooks'
 import { layers } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { visitorName } from '../../ui/names.ts'
@@ -15,6 +15,8 @@ import { withoutMergeLines } from './merge-lines.ts'
 import { moveDraft } from './move-draft.ts'
 import { numberOf, useSummaries } from './summaries.ts'
 import './tickets.css'
+
+export { SourceDraft } from './source-drafts.tsx'
 
 /** Points from a merged conversation to the one in which it continues. */
 export function MergedBanner({ target }: { target: string }) {
@@ -74,9 +76,9 @@ export function MergedHistory({ history: { session, kind } }: { history: History
   const { desk } = useScreen()
   const conversation = desk.conversation(session)
   const state = useStore(conversation)
-  const emails = useEmails(desk.api, state)
+  const emails = useEmails(state)
   const summary = useSummaries([session])?.[0]
-  useEffect(() => void conversation.refresh(), [conversation])
+  useLayoutEffect(() => void conversation.refresh(), [conversation])
   const title = t(TITLES[kind], { number: numberOf(summary, t) })
   const name = visitorName(conversation.row, session, t)
   return (

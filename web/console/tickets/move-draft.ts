@@ -17,6 +17,10 @@ export function moveDraft(drafts: Drafts, source: Conversation, target: string):
   drafts.setEnvelope(source.session, undefined)
 }
 
+/** The fields that have text or files. */
+export const startedFields = (draft: Draft): Mode[] =>
+  (['reply', 'note'] as const).filter(mode => draft[mode].trim() || draft[FILE_NAMES[mode]].length > 0)
+
 /** Appends the text of the reply or the note to that of the target. */
 export function moveField(drafts: Drafts, source: Conversation, target: string, mode: Mode): void {
   const moved = drafts.get(source.session)
@@ -30,6 +34,7 @@ export function moveField(drafts: Drafts, source: Conversation, target: string, 
   }
   drafts.setText(source.session, mode, '')
   drafts.setFileNames(source.session, mode, [])
+  if (mode === 'reply') drafts.setQuoted(source.session, undefined)
 }
 
 function recipientsOf({ audience, envelope }: Draft) {

@@ -185,7 +185,7 @@ function AttributeForm({ view, attributes, conversation, linked, onClose }: Form
       }
       if (Object.keys({ ...body.visitor, ...body.conversation }).length > 0)
         await api.writeWithRetry('PUT', `conversations/${conversation.session}/attributes`, body)
-      await Promise.all([conversation.refresh(), linked && conversation.loadCustomer()])
+      await Promise.all([conversation.refresh(), linked && conversation.pane.reload('customer')])
       onClose()
     } catch {
       setRefused(true)

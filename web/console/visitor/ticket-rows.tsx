@@ -13,7 +13,7 @@ export function TicketRows({ state }: { state: ConversationState }) {
   const screen = useScreen()
   useStore(screen.lists)
   const team = screen.lists.teamOf(state.session)
-  const page = useEmails(screen.desk.api, state)
+  const page = useEmails(state)
   const thread = page?.thread
   const participants = thread
     ? [...new Set([...thread.participants, ...thread.cc])].filter(each => !customerAddresses(thread).includes(each))

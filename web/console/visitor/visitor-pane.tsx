@@ -43,7 +43,7 @@ export function VisitorPane({ session }: { session: string }) {
         customer={known?.customer ?? null}
         sender={known?.sender}
         onChanged={() => {
-          void conversation.loadCustomer()
+          void conversation.pane.reload('customer')
           screen.desk.reload(known?.others.map(other => other.session) ?? [])
         }}
         corner={
@@ -75,7 +75,7 @@ export function VisitorPane({ session }: { session: string }) {
           <p class="hint">{t('contact.other_address', { address })}</p>
         </section>
       )}
-      {known && <CustomerNotice known={known} onMerged={() => void conversation.loadCustomer()} />}
+      {known && <CustomerNotice known={known} onMerged={() => void conversation.pane.reload('customer')} />}
       {online !== undefined && !view.link && <Pages online={online} />}
       <Details {...details} only={isEmail ? 'visitor' : undefined} />
       {isEmail && (

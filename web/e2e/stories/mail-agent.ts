@@ -73,7 +73,7 @@ export class MailAgent {
   /** All of the site's tickets, from the API. */
   async tickets(): Promise<readonly SiteResponse<'TicketView'>[]> {
     const api = await this.api()
-    const { lines } = await api.get<InboxPage>('inbox?state=open,waiting,snoozed,closed&limit=100')
+    const { lines } = await api.get<InboxPage>('inbox?limit=100')
     return (await api.get<SiteResponse<'Tickets'>>(`tickets?sessions=${lines.map(line => line.session)}`)).tickets
   }
 

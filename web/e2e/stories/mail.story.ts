@@ -534,7 +534,7 @@ test('night: Fay corrects her address, and gets the answer there', async () => {
   const confirmation = await open(linkIn(request, '/v1/confirm/'))
   await confirmation.getByText(at('fay')).waitFor()
   await confirmation.getByRole('button', { name: 'Send messages to this address' }).click()
-  const texts = ['The tipi ships on Monday.']
+  const texts = ['The tipi ships on Monday.', 'Is the tipi in stock?']
   const answer = await world.notice(at('fay'), 'The tipi ships on Monday.', /^New messages from /, texts)
 
   world.send({ id: 'tipi', headers: { From: at('fay'), ...answering(answer) }, text: 'Then I will order two.' })

@@ -44,7 +44,10 @@ class AppPage {
     const { port1, port2 } = new MessageChannel()
     port1.onmessage = ({ data }) => this.#handleMessage(data)
     const store = deferredStore(this.#openUserStore(site))
-    this.started = startChat({ ...options, store, logIn: api => this.#requests.logIn(api) }, port2)
+    this.started = startChat(
+      { ...options, store, logIn: api => this.#requests.logIn(api), onRetry: () => this.#requests.repeat() },
+      port2,
+    )
     this.#toPanel('view', 'open', true)
     this.#toPanel('visit', page)
     if (text) this.#toPanel('prefill', text)

@@ -24,6 +24,15 @@ test('a request is repeated until the app answers', async () => {
   expect(events).toEqual(['identity:requested', 'identity:requested'])
 })
 
+test('a retry asks again at once, unless the app has answered', () => {
+  void requests.next()
+  requests.repeat()
+  expect(events).toHaveLength(2)
+  requests.answer(null)
+  requests.repeat()
+  expect(events).toHaveLength(2)
+})
+
 test('an outage keeps the identity, and a login uses it up', async () => {
   const createOrIdentify = vi.fn().mockRejectedValueOnce(new ApiError(503)).mockResolvedValue(ACCOUNT)
   const failed = requests.logIn({ createOrIdentify })

@@ -29,10 +29,15 @@ export class IdentityRequests {
   next(): Promise<AppIdentity> {
     this.#answer ??= new Promise(resolve => {
       this.#resolve = resolve
-      this.#timer = setInterval(() => this.#emit('identity:requested'), REPEAT_MS)
-      this.#emit('identity:requested')
+      this.#timer = setInterval(() => this.repeat(), REPEAT_MS)
+      this.repeat()
     })
     return this.#answer
+  }
+
+  /** Asks the app again, if a request is waiting for an answer. */
+  repeat(): void {
+    if (this.#resolve) this.#emit('identity:requested')
   }
 
   /** Returns false if no request is waiting for an answer. */

@@ -1,5 +1,5 @@
 // Passes the links that a user taps to the app. WKWebView ignores a link to a new window, and Android's web view
-// replaces the chat with it.
+// replaces the chat with it. Source for WKWebView: kickstarter/ios-oss#1570.
 import type { Emit } from './bridge.ts'
 
 /** Other URLs, such as `blob:`, mean nothing outside the page. */

@@ -18,6 +18,13 @@ it.each([
   ['DELETE /v1/bots/b/new', { who: 'key:crm' }, 'API key crm changed the bot “b”', 'API 密钥 crm 修改了机器人“b”'],
   ['POST /v1/agents/login', {}, 'Fern signed in to the site', 'Fern 登录了站点'],
   ['PUT /admin/v1/sites/s/teams/t9', {}, 'Fern saved the team “t9” on the site s', 'Fern 保存了团队“t9”（站点 s）'],
+  [
+    '',
+    { method: 'DELETE', target: '/v1/teams/t7 {"name":["Returns",null]}' },
+    'Fern deleted the team “Returns”',
+    'Fern 删除了团队“Returns”',
+  ],
+  ['POST /v1/setup', {}, 'Fern set up the site', 'Fern 设置了站点'],
   ['POST /v1/agents/login/code?setup=totp', {}, 'Fern set up an authenticator app', 'Fern 设置了身份验证器'],
   ['PUT /v1/knowledge?file=a&dry_run=true', {}, 'Fern previewed knowledge base entries', 'Fern 预览了知识库条目'],
   ['PUT /v1/knowledge-sources/a?dry_run=true', {}, 'Fern previewed the knowledge source “a”', 'Fern 预览了知识来源“a”'],

@@ -8,6 +8,7 @@ type Changes = Readonly<Record<string, readonly unknown[]>>
 
 /** English and Chinese labels. Other fields are shown with their name in the API. */
 const LABELS: Readonly<Record<string, readonly [string, string]>> = {
+  accept_s: ['Time to accept (seconds)', '接受时限（秒）'],
   added: ['Added', '新增'],
   agent: ['Teammate', '成员'],
   api_key: ['Name', '名称'],
@@ -16,9 +17,13 @@ const LABELS: Readonly<Record<string, readonly [string, string]>> = {
   changed: ['Changed', '修改'],
   credentials: ['Credentials', '凭据'],
   enabled: ['Enabled', '启用'],
+  'fields.signature': ['Signature', '签名'],
+  helps: ['Takes overflow', '接收溢出对话'],
+  hours: ['Business hours', '工作时间'],
   identity: ['Identity verification', '身份验证'],
   imported: ['Imported', '导入'],
   name: ['Name', '名称'],
+  network: ['Network', '网络'],
   on: ['Enabled', '启用'],
   rejected: ['Rejected', '拒绝'],
   require_second_factor: ['Require a second factor', '要求两步验证'],
@@ -30,6 +35,8 @@ const LABELS: Readonly<Record<string, readonly [string, string]>> = {
   suspended: ['Suspended', '停用'],
   team: ['Team', '团队'],
   teams: ['Teams', '团队'],
+  text: ['Text', '内容'],
+  word: ['Word', '词语'],
 }
 const WORDS = {
   en: { yes: 'yes', no: 'no', none: 'none', changed: 'changed', colon: ': ', comma: ', ' },

@@ -45,6 +45,13 @@ export function parseTarget(target: string) {
   return (segments[0] === 'sites' && find(segments.slice(2), segments[1])) || find(segments)
 }
 
+/** The ID and name of the team that an entry deleted. */
+export function deletedTeam({ method, target }: Entry): [id: string, name: string] | undefined {
+  const route = parseTarget(target)
+  const name = splitTarget(target).changes.name?.[0]
+  return method === 'DELETE' && route?.kind === 'team' && typeof name === 'string' ? [route.id, name] : undefined
+}
+
 /** The session of the customer whom an erasure kept for review. The cluster adds such an entry without a request. */
 export const customerToReview = ({ target }: Entry) => /^review customer (\w+),/.exec(target)?.[1]
 
@@ -91,7 +98,7 @@ export function sentenceOf(entry: Entry, nameOf: NameOf, t: Words): string {
   const usual = (route.isExact && (verbs?.[entry.method] ?? DEFAULT_VERBS[entry.method])) || fallback
   const verb = isPreview(entry) ? 'preview' : usual
   const id = route.kind === 'session' ? route.id.slice(0, 8) : route.id
-  const name = `“${sanitizeName(nameOf(route.kind, route.id) ?? id)}”`
+  const name = `“${sanitizeName(deletedTeam(entry)?.[1] ?? nameOf(route.kind, route.id) ?? id)}”`
   const [isChinese, isDone] = [t.language === 'zh-CN', outcomeOf(entry) === 'done']
   const named = (isChinese ? zhCN : en).replace('{name}', () => name)
   const subject = route.site ? t('audit.on_site', { subject: named, site: sanitizeName(route.site) }) : named

@@ -17,8 +17,6 @@ export const adminAutomationEn = {
     'The site has no business hours, so it is always open. An admin can set them in Routing and hours.',
   'automation.out_of_office': 'This teammate is out of office, so the transfer is skipped until they return.',
   'automation.no_text': 'This event has no message text, so the rule never runs. Remove that condition.',
-  'automation.no_labels':
-    'A new conversation has no labels until a rule adds them. To recognize a returning customer, use a customer attribute.',
   'automation.no_state': 'A conversation never has that status at this event, so the rule never runs.',
   'automation.already_resolved': '“{step}” has no effect, because the conversation is already resolved.',
   'automation.order': 'Order',

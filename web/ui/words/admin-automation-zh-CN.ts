@@ -19,7 +19,6 @@ export const adminAutomationZhCN: Record<keyof typeof adminAutomationEn, Word> =
   'automation.no_hours': '站点尚未设置工作时间，因此始终视为工作时间内。管理员可在“分配与工作时间”中设置。',
   'automation.out_of_office': '该成员处于“休假中”状态，在其返回之前会跳过转接。',
   'automation.no_text': '此事件没有消息内容，这条规则永远不会运行。请移除该条件。',
-  'automation.no_labels': '新对话没有标签，除非其他规则先添加。要识别回访的客户，请使用客户属性。',
   'automation.no_state': '发生此事件时，对话不可能处于该状态，这条规则永远不会运行。',
   'automation.already_resolved': '对话已经结束，“{step}”不会生效。',
   'automation.order': '顺序',

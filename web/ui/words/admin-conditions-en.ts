@@ -34,7 +34,7 @@ export const adminConditionsEn = {
   'step.team_is_gone': 'This team was removed. Choose another one.',
   'step.agent_is_gone': 'This teammate was removed or suspended, or is a viewer. Choose another one.',
   'step.must_be_last': 'No step can follow this one.',
-  'step.unknown_variable': '{variable} is not a variable, so it is left out. Use Insert variable.',
+  'step.unknown_variable': '{variable} is not a variable. Replace or remove it.',
   'step.no_fallback': '{variable} leaves a gap if it has no value. Add a fallback, as in {example}.',
   'variable.insert': 'Insert variable',
   'variable.visitor_name': 'Customer’s name',

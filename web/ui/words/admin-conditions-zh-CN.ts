@@ -35,7 +35,7 @@ export const adminConditionsZhCN: Record<keyof typeof adminConditionsEn, Word> =
   'step.team_is_gone': '该团队已删除，请重新选择。',
   'step.agent_is_gone': '该成员已被移除、停用或只有查看权限，请重新选择。',
   'step.must_be_last': '此步骤之后不能再有其他步骤。',
-  'step.unknown_variable': '{variable} 不是变量，发送时会被略去。请使用“插入变量”。',
+  'step.unknown_variable': '{variable} 不是变量，请替换或删除。',
   'step.no_fallback': '{variable} 没有值时会留下空白。请加上默认值，例如 {example}。',
   'variable.insert': '插入变量',
   'variable.visitor_name': '客户称呼',

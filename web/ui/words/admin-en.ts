@@ -95,6 +95,11 @@ export const adminEn = {
   'error.email_off': "This site can't send email. Check the email settings, or create a link instead.",
   'error.email_not_sent': "Couldn't send the email. Try again, or create a link instead.",
 
+  'confirm.drafts': 'Delete your drafts?',
+  'confirm.drafts_warning': {
+    one: 'You have a draft in {n} conversation. Signing out deletes it.',
+    other: 'You have drafts in {n} conversations. Signing out deletes them.',
+  },
   'confirm.leave': 'Leave without saving?',
   'confirm.leave_warning': 'You have unsaved changes.',
   'confirm.keep_editing': 'Keep editing',
@@ -183,8 +188,7 @@ export const adminEn = {
   'field.invalid_options': 'Enter up to {n} options of at most 200 bytes each.',
   'field.translate': 'Translate options ({language})',
   'appearance.teams': 'Teams visitors can choose from',
-  'appearance.teams_hint':
-    'Select two or more to let visitors choose a team. If you select none, all teams are offered, but only when visitors fill in a form.',
+  'appearance.teams_hint': 'Select two or more to let visitors choose a team. If you select none, they get no choice.',
   'appearance.privacy': 'Privacy policy URL',
   'appearance.invalid_privacy': 'Enter a full URL, such as https://shop.example/privacy.',
   'appearance.preview': 'Widget preview',
@@ -280,10 +284,10 @@ export const adminEn = {
   'teammate.suspend': 'Suspend',
   'teammate.suspend_confirm': 'Suspend {name}?',
   'teammate.suspend_warning':
-    "They'll be signed out immediately and won't be able to sign in. Their open conversations will return to the queue.",
+    "They'll be signed out immediately and won't be able to sign in. Their open conversations return to the queue, and snoozed or waiting ones are assigned to you.",
   'teammate.reactivate': 'Reactivate',
   'teammate.remove_warning':
-    "They'll lose access permanently, and their open conversations will return to the queue. Their name stays on past conversations.",
+    "They'll lose access permanently. Their open conversations return to the queue, and snoozed or waiting ones are assigned to you. Past conversations show their username.",
   'teammate.create_reset_link': 'Create password reset link',
   'teammate.logout': 'Sign out on all devices',
   'teammate.logout_confirm': 'Sign {name} out on all devices?',

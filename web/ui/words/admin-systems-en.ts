@@ -241,6 +241,8 @@ export const adminSystemsEn = {
   'reports.breaches': 'SLA breaches',
   'reports.left': 'Left while waiting',
   'reports.of_chats': { one: '{left} of {n} live chat', other: '{left} of {n} live chats' },
+  'reports.labelled': 'Times added',
+  'reports.removed_agent': '{name} (removed)',
   'reports.peak': 'Most at once',
   'reports.show_conversations': 'Show conversations: {name}',
   'reports.list': 'Each row shows when a conversation was counted, and the latest message with that customer.',

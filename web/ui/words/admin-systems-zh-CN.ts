@@ -224,6 +224,8 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'reports.breaches': '超时次数',
   'reports.left': '排队时离开',
   'reports.of_chats': '{n} 个在线对话中有 {left} 个',
+  'reports.labelled': '添加次数',
+  'reports.removed_agent': '{name}（已移除）',
   'reports.peak': '最高同时接待数',
   'reports.show_conversations': '查看对话：{name}',
   'reports.list': '每行显示对话计入报表的时间，以及与该客户的最新消息。',

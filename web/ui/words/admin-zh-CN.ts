@@ -91,6 +91,8 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'error.email_off': '此站点无法发送邮件，请检查邮件设置，或改为生成链接',
   'error.email_not_sent': '邮件发送失败，请重试，或改为生成链接',
 
+  'confirm.drafts': '删除草稿？',
+  'confirm.drafts_warning': '你在 {n} 个对话中有草稿，退出登录会将其删除。',
   'confirm.leave': '确定要离开吗？',
   'confirm.leave_warning': '当前修改尚未保存，离开后将丢失',
   'confirm.keep_editing': '继续编辑',
@@ -178,7 +180,7 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'field.invalid_options': '最多 {n} 个选项，每个不超过 200 字节',
   'field.translate': '翻译选项（{language}）',
   'appearance.teams': '访客可选的团队',
-  'appearance.teams_hint': '选择两个或以上团队后，访客可以自行选择。不选时，访客仅在填写表单时可从全部团队中选择',
+  'appearance.teams_hint': '选择两个或以上团队后，访客可以自行选择。不选时，访客无法选择',
   'appearance.privacy': '隐私政策链接',
   'appearance.invalid_privacy': '请输入完整网址，例如 https://shop.example/privacy',
   'appearance.preview': '聊天窗口预览',
@@ -268,9 +270,11 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'teammate.suspended': '已停用',
   'teammate.suspend': '停用',
   'teammate.suspend_confirm': '确定停用{name}吗？',
-  'teammate.suspend_warning': '该成员将立即退出登录，停用期间无法登录，其进行中的对话将退回队列',
+  'teammate.suspend_warning':
+    '该成员将立即退出登录，停用期间无法登录，其进行中的对话将退回队列，稍后处理和等待客户回复的对话将分配给你',
   'teammate.reactivate': '重新启用',
-  'teammate.remove_warning': '该成员将永久失去访问权限，其进行中的对话将退回队列，历史对话中仍保留其名称',
+  'teammate.remove_warning':
+    '该成员将永久失去访问权限，其进行中的对话将退回队列，稍后处理和等待客户回复的对话将分配给你，历史对话中显示其用户名',
   'teammate.create_reset_link': '生成密码重置链接',
   'teammate.logout': '退出所有设备',
   'teammate.logout_confirm': '确定让{name}退出所有设备吗？',

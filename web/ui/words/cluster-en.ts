@@ -78,6 +78,8 @@ export const clusterEn = {
     '{node} has paused archiving. Start {nodes} with the same master key, which is needed to read encrypted objects.',
   'warning.archive_unavailable':
     "{node} can't use the archive ({why}), so archived conversations and files can't be read.",
+  'warning.archive_lost':
+    "{node} found objects missing from the archive ({total}), so their conversations and files can't be read. Restore the objects that its log names.",
   'warning.encryption_stalled': "{node} can't finish rotating keys or rewriting its data ({why}). It will keep trying.",
   'warning.copied_directory':
     '{node} started from a copy of its data directory, and votes only after it has caught up. Start all nodes that are down. If one is lost permanently, delete the file “origin” in the data directory of {node} and restart it. This can lose acknowledged messages if the copy is outdated.',

@@ -57,6 +57,8 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
   'warning.erasure_overdue':
     '{time}前删除的数据仍在 {node} 的磁盘上。请检查该节点的剩余空间和负载，并确认所有节点都在运行',
   'warning.archive_key_missing': '{node} 已暂停归档。请使用相同的主密钥启动 {nodes}，否则无法读取加密的归档对象',
+  'warning.archive_lost':
+    '{node} 发现归档存储缺少 {total} 个对象，相关对话和文件无法读取。请恢复该节点日志中列出的对象',
   'warning.archive_unavailable': '{node} 无法访问归档存储（{why}），已归档的对话和文件暂时无法读取',
   'warning.encryption_stalled': '{node} 无法完成密钥轮换或数据重写（{why}），将持续重试',
   'warning.copied_directory':

@@ -41,6 +41,8 @@ export const conversationPartsEn = {
   'assist.translating': 'Translating…',
   'assist.translated': 'Translated by Assist',
   'assist.hide': 'Hide',
+  'composer.loading': 'Loading…',
+  'composer.no_macro': 'No matching macro. To send this as text, press Esc first or use the Send button.',
   'composer.no_matches': 'No matches',
   'composer.personal': 'Personal',
   'composer.shared': 'Shared',

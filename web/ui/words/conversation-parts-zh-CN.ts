@@ -42,6 +42,8 @@ export const conversationPartsZhCN: Record<keyof typeof conversationPartsEn, str
   'assist.translating': '正在翻译…',
   'assist.translated': '由 AI 助手翻译',
   'assist.hide': '收起',
+  'composer.loading': '加载中…',
+  'composer.no_macro': '没有匹配的快捷操作。如需作为文字发送，请先按 Esc，或点击“发送”。',
   'composer.no_matches': '没有匹配项',
   'composer.personal': '个人',
   'composer.shared': '公共',

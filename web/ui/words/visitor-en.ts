@@ -44,6 +44,13 @@ export const visitorEn = {
   'change_customer.submit': 'Change to {name}',
   'change_customer.effect':
     'Your next reply and automatic emails will go to {address}. Nothing is sent now, and replies that have not left yet are stopped.',
+  'unsent.title': "Your reply hasn't been sent",
+  'unsent.text': 'If you resolve now, your reply stays a draft, and the customer does not get it.',
+  'unsent.sign_out_title': 'Delete your drafts?',
+  'unsent.sign_out': {
+    one: 'You have a draft in {n} conversation. Signing out deletes it.',
+    other: 'You have drafts in {n} conversations. Signing out deletes them.',
+  },
   'awaiting.title': 'Someone is still waiting',
   'awaiting.text': "Nobody has answered {addresses}. If you continue, this ticket won't remind you of that.",
   'merge_tickets.search': 'Ticket number or subject',
@@ -81,6 +88,8 @@ export const visitorEn = {
   'merged.open': 'Open {number}',
   'merged.not_sent': "This conversation was merged into {number}, so your draft can't be sent here.",
   'merged.move_draft': 'Move draft to {number}',
+  'merged.source_draft': 'You have a draft in {number}, which was merged into this one.',
+  'merged.move_here': 'Move draft here',
   'merged.earlier': 'Before the visitor was identified',
   'merged.from': 'Merged from {number}',
   'merged.continued': 'Continued in {number}',

@@ -2,7 +2,8 @@ import type { RefObject } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { type ChatActions, FILES_MAX } from '../../protocol/actions.ts'
 import type { HostState } from '../../protocol/host.ts'
-import type { ChatState, MessageItem } from '../../protocol/state.ts'
+import { canEdit } from '../../protocol/message-changes.ts'
+import type { ChatState } from '../../protocol/state.ts'
 import { camera, clip, file, image, send as sendIcon, smile } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
@@ -19,12 +20,10 @@ import { useSuggestions } from '../suggestions/use-suggestions.ts'
 import './composer.css'
 import type { Files } from '../../ui/use-files.ts'
 import { remainingChars } from './draft.ts'
+import type { Target } from './target.ts'
 import { Uploads } from './uploads.tsx'
 
 const EmojiPicker = lazy(() => import('../../ui/emoji-picker.tsx').then(module => module.EmojiPicker))
-
-/** The message that is being replied to or edited. */
-export type Target = { kind: 'reply' | 'edit'; item: MessageItem }
 
 interface ComposerProps {
   field: RefObject<HTMLTextAreaElement | null>
@@ -39,10 +38,9 @@ interface ComposerProps {
 export function Composer({ field, state, chat, page, files, target, onTarget }: ComposerProps) {
   const t = useTranslator()
   const edited = target?.kind === 'edit' ? target.item : null
-  const [edit, setEdit] = useState('')
   const [isEmojiOpen, setEmojiOpen] = useState(false)
-  const text = edited ? edit : state.draft
-  const setText = edited ? setEdit : (next: string) => chat.typing(next)
+  const text = target && edited ? target.text : state.draft
+  const setText = (next: string) => (target && edited ? onTarget({ ...target, text: next }) : chat.typing(next))
 
   const uploads = edited ? [] : state.uploads.filter(upload => upload.state !== 'failed')
   const remaining = remainingChars(text)
@@ -54,10 +52,6 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
   const suggestions = useSuggestions(chat, text, canSuggest)
 
   useEffect(() => {
-    if (edited) setEdit(edited.text)
-    if (target) field.current?.focus()
-  }, [target])
-  useEffect(() => {
     if (takesFocus(page) && !page.isFullScreen) field.current?.focus()
   }, [page.view, page.isFullScreen])
   useLayoutEffect(() => autosize(field.current), [text])
@@ -65,8 +59,14 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
   const send = () => {
     if (!canSend) return
     if (edited) {
-      if (edited.seq !== null && text.trim() !== edited.text) chat.edit(edited.seq, text.trim())
-      onTarget(null)
+      if (edited.seq === null || text.trim() === edited.text) return onTarget(null)
+      if (canEdit(edited)) {
+        chat.edit(edited.seq, text.trim())
+        return onTarget(null)
+      }
+      // The node would refuse the edit by now, so the text joins the draft as a reply to the message.
+      chat.typing([text, state.draft].filter(Boolean).join('\n'))
+      onTarget({ kind: 'reply', item: edited, text: '' })
     } else {
       const replyTo = target?.item.seq ?? undefined
       const keys = uploads.map(upload => upload.key)

@@ -1,4 +1,5 @@
-import { useMemo, useRef, useState } from 'preact/hooks'
+import type { RefObject } from 'preact'
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { ChatActions } from '../../protocol/actions.ts'
 import type { HostState } from '../../protocol/host.ts'
 import type { ChatState, Conversation, MessageItem, TimelineItem } from '../../protocol/state.ts'
@@ -13,14 +14,15 @@ import { agentName } from '../agent-name.ts'
 import { takesFocus } from '../focus.ts'
 import { Header } from '../header.tsx'
 import { nextConversationAnchor, type ThreadAnchor, threadAt, unreadAnchor } from './anchor.ts'
-import { Composer, type Target } from './composer.tsx'
+import { Composer } from './composer.tsx'
 import { ConnectionBanner } from './connection-banner.tsx'
-import { canChangeEmail, EmailRequest } from './email-request.tsx'
-import { ConversationMenu, EndedActions } from './ending.tsx'
+import { canChangeEmail, EmailRequest, needsEmail } from './email-request.tsx'
+import { ConversationMenu, EndedActions, EndQuestion } from './ending.tsx'
 import { HandoffButton } from './handoff-button.tsx'
 import { Log } from './log.tsx'
 import './conversation.css'
 import { useFiles } from '../../ui/use-files.ts'
+import { formOf, type Target, targetOf } from './target.ts'
 import { useTranscript } from './use-transcript.ts'
 
 /** Selects the conversation to show. Each new `next` object starts an empty one. For `unread`, see `unreadAnchor`. */
@@ -62,9 +64,8 @@ export function ConversationScreen({
   const hasEnded = last(thread)?.kind === 'ended'
   const isNewest = last(thread) === last(state.items)
   const isStopped = state.refused === 'encryption'
-  const [target, setTarget] = useState<Target | null>(null)
-  const onTarget = useRef((kind: Target['kind'], item: MessageItem) => setTarget({ kind, item })).current
   const field = useRef<HTMLTextAreaElement>(null)
+  const { target, setTarget, onTarget } = useTarget(chat, state, thread, field)
   const files = useFiles(chat, state.uploads)
   const transcript = useTranscript(chat, state)
   const agent = conversation?.agent ?? null
@@ -76,11 +77,12 @@ export function ConversationScreen({
     chat.handOff()
     moveFocus()
   }
-  const [isChangingEmail, setChangingEmail] = useState(false)
-  const changeEmail = () => setChangingEmail(true)
-  const finishChange = (email?: string) => {
-    if (email && email !== state.email) chat.about({ email }, true)
-    setChangingEmail(false)
+  const emailForm = useEmailForm(chat, state, moveFocus)
+  const [isEnding, setEnding] = useState(false)
+  useEffect(() => setEnding(false), [hasEnded])
+  const answerEnding = (isConfirmed: boolean) => {
+    if (isConfirmed) chat.endConversation()
+    setEnding(false)
     moveFocus()
   }
   const team = state.site.teams.find(each => each.team === conversation?.team)
@@ -118,12 +120,13 @@ export function ConversationScreen({
         menu={
           conversation && (
             <ConversationMenu
-              chat={chat}
               page={page}
               transcript={transcript}
               hasEnded={hasEnded}
               onEarlier={onEarlier}
-              onChangeEmail={canChangeEmail(state) ? changeEmail : null}
+              hasEmail={!!state.email}
+              onChangeEmail={emailForm.isAllowed ? emailForm.open : null}
+              onEnd={() => setEnding(true)}
             />
           )
         }
@@ -149,15 +152,19 @@ export function ConversationScreen({
         onTarget={onTarget}
         field={page.isFullScreen ? null : field}
         onPickFile={files.pick}
-        onChangeEmail={changeEmail}
+        onChangeEmail={emailForm.open}
+        isEmailAdded={emailForm.isAdded}
       />
-      {isChangingEmail && canChangeEmail(state) && (
+      {state.forms?.changedEmail && emailForm.isAllowed && (
         <EmailRequest
           isAutomatic={state.site.emailsReplies === true}
-          onSave={finishChange}
-          change={{ email: state.email ?? '', onCancel: () => finishChange() }}
+          form={state.forms.changedEmail}
+          onInput={emailForm.type}
+          onSave={emailForm.finish}
+          change={{ takesFocus: emailForm.takesFocus, onCancel: () => emailForm.finish() }}
         />
       )}
+      {isEnding && !hasEnded && <EndQuestion onEnd={() => answerEnding(true)} onCancel={() => answerEnding(false)} />}
       {conversation?.state === 'bot' && <HandoffButton onHandOff={handOff} />}
       {isStopped ? (
         <p class="network stopped" role="alert">
@@ -184,6 +191,48 @@ export function ConversationScreen({
       )}
     </main>
   )
+}
+
+/** The form with which a visitor adds or corrects their address at any time. */
+function useEmailForm(chat: ChatActions, state: ChatState, onClosed: () => void) {
+  const [takesFocus, setTakesFocus] = useState(false)
+  const [isAdded, setAdded] = useState(false)
+  const type = (email: string) => chat.setForm('changedEmail', { email })
+  const open = () => {
+    if (!state.forms?.changedEmail) type(state.email ?? '')
+    setTakesFocus(true)
+  }
+  const finish = (email?: string) => {
+    if (email && !state.email) setAdded(true)
+    if (email && email !== state.email) chat.about({ email }, true)
+    chat.setForm('changedEmail')
+    setTakesFocus(false)
+    onClosed()
+  }
+  return { isAllowed: canChangeEmail(state) || needsEmail(state), takesFocus, isAdded, type, open, finish }
+}
+
+function useTarget(
+  chat: ChatActions,
+  state: ChatState,
+  thread: readonly TimelineItem[],
+  field: RefObject<HTMLTextAreaElement | null>,
+) {
+  const [picks, setPicks] = useState(0)
+  const setTarget = (next: Target | null) => chat.setForm('target', next ? formOf(next, chat.state) : undefined)
+  const onTarget = useRef((kind: Target['kind'], item: MessageItem) => {
+    setTarget({ kind, item, text: kind === 'edit' ? item.text : '' })
+    setPicks(count => count + 1)
+  }).current
+  // A restored target must not take the focus from the host page.
+  useEffect(() => {
+    if (picks > 0) field.current?.focus()
+  }, [picks])
+  // The reply was never written, or was sent after its uploads while this screen was closed.
+  useEffect(() => {
+    if (state.forms?.target?.kind === 'reply' && !state.draft && state.uploads.length === 0) setTarget(null)
+  }, [])
+  return { target: targetOf(state, thread), setTarget, onTarget }
 }
 
 function anchorOf(shown: ConversationSelection, state: ChatState): ThreadAnchor {

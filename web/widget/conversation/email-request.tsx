@@ -1,29 +1,31 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { ChatState } from '../../protocol/state.ts'
+import type { ChatState, FormValues } from '../../protocol/state.ts'
 import { isComposing } from '../../ui/keys.ts'
 import { useTranslator } from '../../ui/translator.ts'
 import { normalizeEmail, VALUE_MAX, validateField } from '../pre-chat/fields.ts'
 import { FormField } from '../pre-chat/form-field.tsx'
-import { changeWords } from './change-words.ts'
+import { conversationWords } from './words.ts'
 
 interface EmailRequestProps {
   /** The site sends missed replies by email. Otherwise only an agent can use the address. */
   isAutomatic: boolean
+  form: FormValues | undefined
+  onInput: (email: string) => void
   onSave: (email: string) => void
-  /** Set if the visitor corrects this address. The form then takes the focus. */
-  change?: { email: string; onCancel: () => void }
+  /** Set if the visitor has opened the form, to add or correct their address. */
+  change?: { takesFocus: boolean; onCancel: () => void }
 }
 
 /** Asks for the email address of a visitor who is waiting for a reply, or lets them correct it. */
-export function EmailRequest({ isAutomatic, onSave, change }: EmailRequestProps) {
+export function EmailRequest({ isAutomatic, form, onInput, onSave, change }: EmailRequestProps) {
   const t = useTranslator()
   const input = useRef<HTMLInputElement>(null)
-  const [email, setEmail] = useState(change?.email ?? '')
+  const email = form?.email ?? ''
   const [isSubmitted, setSubmitted] = useState(false)
   const error = validateField({ name: 'email', required: true }, email)
   useEffect(() => {
-    if (change) input.current?.focus()
-  }, [])
+    if (change?.takesFocus) input.current?.focus()
+  }, [change?.takesFocus])
   return (
     <form
       class={`email-request ${change ? 'is-change' : ''}`}
@@ -55,7 +57,7 @@ export function EmailRequest({ isAutomatic, onSave, change }: EmailRequestProps)
               maxLength={VALUE_MAX}
               placeholder={t('form.email')}
               value={email}
-              onInput={event => setEmail(event.currentTarget.value)}
+              onInput={event => onInput(event.currentTarget.value)}
             />
             <button type="submit" class="btn primary">
               {t('away.save')}
@@ -74,18 +76,23 @@ export function EmailRequest({ isAutomatic, onSave, change }: EmailRequestProps)
 
 export const canChangeEmail = ({ email, isEmailLocked }: ChatState) => !!email && !isEmailLocked
 
-/** Says where replies go. */
+/** A user who has signed in is asked only if replies can be emailed. */
+export const needsEmail = ({ email, isEmailLocked, isIdentified, site }: ChatState) =>
+  !email && !isEmailLocked && (!isIdentified || site.emailsReplies === true)
+
+/** Says where replies go, and whether a confirmation request comes first. */
 export function ReplyAddress({ state, onChange }: { state: ChatState; onChange: () => void }) {
   const t = useTranslator()
-  const { button, action } = changeWords(t)
+  const words = conversationWords(t)
   return (
-    <p>
+    <p class="reply-address">
       {t('away.thanks', { email: state.email ?? '' })}{' '}
       {canChangeEmail(state) && (
-        <button type="button" class="btn small" title={action} onClick={onChange}>
-          {button}
+        <button type="button" title={words.changeEmail} onClick={onChange}>
+          {words.change}
         </button>
       )}
+      {canChangeEmail(state) && !state.isEmailConfirmed && <span>{words.confirmsFirst}</span>}
     </p>
   )
 }

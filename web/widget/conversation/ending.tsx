@@ -1,4 +1,4 @@
-import type { ChatActions } from '../../protocol/actions.ts'
+import { useEffect, useRef } from 'preact/hooks'
 import type { HostState } from '../../protocol/host.ts'
 import { bubble, clock, mail, more, pen, save, stop } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
@@ -6,22 +6,23 @@ import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { useTranslator } from '../../ui/translator.ts'
 import type { Translator } from '../../ui/words.ts'
 import { preference, setPreference } from '../preferences.ts'
-import { changeWords } from './change-words.ts'
 import type { Transcript } from './use-transcript.ts'
+import { conversationWords } from './words.ts'
 
 const BELL = 'M5 13.6V9a5 5 0 0 1 10 0v4.6l1.2 1.4H3.8ZM8.4 17.4h3.2'
 
 /** The "More" menu in a conversation's header. */
 export function ConversationMenu(props: {
-  chat: ChatActions
   page: HostState
   transcript: Transcript
   hasEnded: boolean
   onEarlier: () => void
-  /** Null unless the visitor has an address that they can change. */
+  hasEmail: boolean
+  /** Null unless the visitor can add or change their address. */
   onChangeEmail: (() => void) | null
+  onEnd: () => void
 }) {
-  const { chat, transcript, hasEnded, onEarlier, onChangeEmail } = props
+  const { transcript, hasEnded, onEarlier, onChangeEmail } = props
   const t = useTranslator()
   return (
     <MenuButton label={t('more')} icon={more}>
@@ -37,7 +38,7 @@ export function ConversationMenu(props: {
           )}
           {onChangeEmail && (
             <MenuItem icon={pen} onPick={onChangeEmail}>
-              {changeWords(t).action}
+              {conversationWords(t)[props.hasEmail ? 'changeEmail' : 'addEmail']}
             </MenuItem>
           )}
           <MenuItem icon={BELL} onPick={() => setPreference('muted', preference('muted') ? '' : '1', props.page)}>
@@ -47,13 +48,41 @@ export function ConversationMenu(props: {
             {t('home.history')}
           </MenuItem>
           {!hasEnded && (
-            <MenuItem icon={stop} onPick={() => chat.endConversation()}>
+            <MenuItem icon={stop} onPick={props.onEnd}>
               {t('end.now')}
             </MenuItem>
           )}
         </>
       )}
     </MenuButton>
+  )
+}
+
+/** Asks before the conversation is ended, because a visitor cannot reopen it. */
+export function EndQuestion({ onEnd, onCancel }: { onEnd: () => void; onCancel: () => void }) {
+  const t = useTranslator()
+  const cancel = useRef<HTMLButtonElement>(null)
+  useEffect(() => cancel.current?.focus(), [])
+  return (
+    <div
+      class="ended-actions"
+      role="alertdialog"
+      aria-labelledby="end-question"
+      onKeyDown={event => {
+        if (event.key !== 'Escape') return
+        // Otherwise the panel would close.
+        event.stopPropagation()
+        onCancel()
+      }}
+    >
+      <p id="end-question">{conversationWords(t).endQuestion}</p>
+      <button ref={cancel} type="button" class="btn" onClick={onCancel}>
+        {t('cancel')}
+      </button>
+      <button type="button" class="btn primary" onClick={onEnd}>
+        {t('end.now')}
+      </button>
+    </div>
   )
 }
 

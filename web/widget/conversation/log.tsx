@@ -12,8 +12,8 @@ import { useTranslator } from '../../ui/translator.ts'
 import { agentName } from '../agent-name.ts'
 import { TeamChoice } from '../team-choice.tsx'
 import { Choices } from './choices.tsx'
-import type { Target } from './composer.tsx'
 import { FailedUpload } from './failed-upload.tsx'
+import type { Target } from './target.ts'
 import './log.css'
 import { useScroll } from '../../ui/use-scroll.ts'
 import { Greeting } from './greeting.tsx'
@@ -39,6 +39,8 @@ interface LogProps {
   field: RefObject<HTMLTextAreaElement | null> | null
   onPickFile: () => void
   onChangeEmail: () => void
+  /** The visitor has just added an address through the menu, so they are shown where replies go. */
+  isEmailAdded: boolean
 }
 
 export function Log(props: LogProps) {
@@ -60,14 +62,17 @@ export function Log(props: LogProps) {
     if (draft) chat.typing(draft)
     ;(props.field ?? scroll.log).current?.focus()
   }
+  const typeEmail = (email: string) => chat.setForm('email', { email })
   const saveEmail = (email: string) => {
+    chat.setForm('email')
     chat.about({ email }, true)
     ;(props.field ?? scroll.log).current?.focus()
   }
   const isNotHandoffChoice = (choice: string) => conversation?.state !== 'bot' || choice !== t('chat.handoff')
   const isWaiting = isNewest && conversation?.state === 'waiting'
   const isAssigned = isNewest && conversation?.state === 'open'
-  const isLongWait = useLongWait(isWaiting || isAssigned, thread) && state.site.emailsReplies === true
+  const hasWaited = useLongWait(isWaiting || isAssigned, thread)
+  const isLongWait = (hasWaited || props.isEmailAdded) && state.site.emailsReplies === true
   const typing = isNewest ? state.typing : null
   const botDraft = isNewest ? state.botDraft : null
   const typingName = botDraft ? botName(botDraft.bot) : typing && agentName(typing, state.site, t)
@@ -130,14 +135,17 @@ export function Log(props: LogProps) {
         <QueuePosition
           state={state}
           onEmail={saveEmail}
+          onTypeEmail={typeEmail}
           onChangeEmail={props.onChangeEmail}
           hasDelivered={thread.some(isDelivered)}
           isLongWait={isLongWait}
         />
       )}
-      {isAssigned && isLongWait && <LongWait state={state} onEmail={saveEmail} onChangeEmail={props.onChangeEmail} />}
+      {isAssigned && isLongWait && (
+        <LongWait state={state} onEmail={saveEmail} onTypeEmail={typeEmail} onChangeEmail={props.onChangeEmail} />
+      )}
       {isNewest && conversation && (state.canRate || conversation.rating) && conversation.state === 'ended' && (
-        <Rating chat={chat} submitted={conversation.rating} canComment={!isEncrypted} />
+        <Rating chat={chat} conversation={conversation} saved={state.forms?.rating} canComment={!isEncrypted} />
       )}
       {state.site.canChooseTeam && thread.every(item => item.kind === 'prompt') && (
         <li class="current-choices">

@@ -4,7 +4,7 @@ import type { MessageItem } from '../../protocol/state.ts'
 import { more, pen, reply, undo } from '../../ui/action-icons.ts'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { useTranslator } from '../../ui/translator.ts'
-import type { Target } from './composer.tsx'
+import type { Target } from './target.ts'
 
 const REACTIONS = ['👍', '❤️', '😂', '🎉', '😮', '😢']
 

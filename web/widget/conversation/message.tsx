@@ -16,9 +16,9 @@ import { timeFormats } from '../../ui/times.ts'
 import { useTranslator } from '../../ui/translator.ts'
 import { BotLabel } from './bot-label.tsx'
 import { Choices } from './choices.tsx'
-import type { Target } from './composer.tsx'
 import { MessageMenu } from './message-menu.tsx'
 import { pendingMessageText } from './pending-text.ts'
+import type { Target } from './target.ts'
 import type { BubbleItem } from './thread.ts'
 
 interface MessageProps {

@@ -6,7 +6,7 @@ import { useTranslator } from '../../ui/translator.ts'
 import type { Translator } from '../../ui/words.ts'
 import { isUnstaffed } from '../availability.ts'
 import { describeOpening } from '../opening.ts'
-import { EmailRequest, ReplyAddress } from './email-request.tsx'
+import { EmailRequest, needsEmail, ReplyAddress } from './email-request.tsx'
 import './queue-position.css'
 
 const DOTS_AHEAD_MAX = 5
@@ -15,6 +15,7 @@ const DOTS_BEHIND = 2
 interface QueuePositionProps {
   state: ChatState
   onEmail: (email: string) => void
+  onTypeEmail: (email: string) => void
   onChangeEmail: () => void
   /** Until a message is delivered, the visitor has no place in the queue to keep. */
   hasDelivered: boolean
@@ -25,7 +26,8 @@ interface QueuePositionProps {
  * Shows the visitor's position in the queue, and that they can leave the page. While no agent is online, or after a
  * long wait, it asks for their email address.
  */
-export function QueuePosition({ state, onEmail, onChangeEmail, hasDelivered, isLongWait }: QueuePositionProps) {
+export function QueuePosition(props: QueuePositionProps) {
+  const { state, onEmail, onTypeEmail, onChangeEmail, hasDelivered, isLongWait } = props
   const t = useTranslator()
   const { queue, site, email } = state
   // At position 0 the conversation is being offered to an agent, whatever the site's last status was.
@@ -63,15 +65,20 @@ export function QueuePosition({ state, onEmail, onChangeEmail, hasDelivered, isL
         </div>
       </div>
       {isEmailWanted && needsEmail(state) && (
-        <EmailRequest isAutomatic={site.emailsReplies === true} onSave={onEmail} />
+        <EmailRequest
+          isAutomatic={site.emailsReplies === true}
+          form={state.forms?.email}
+          onInput={onTypeEmail}
+          onSave={onEmail}
+        />
       )}
     </li>
   )
 }
 
 /** Asks for the email address of a visitor whose agent has not replied for a long time. */
-export function LongWait(props: Pick<QueuePositionProps, 'state' | 'onEmail' | 'onChangeEmail'>) {
-  const { state, onEmail, onChangeEmail } = props
+export function LongWait(props: Pick<QueuePositionProps, 'state' | 'onEmail' | 'onTypeEmail' | 'onChangeEmail'>) {
+  const { state, onEmail, onTypeEmail, onChangeEmail } = props
   if (state.email) {
     return (
       <li class="log-notice">
@@ -81,14 +88,10 @@ export function LongWait(props: Pick<QueuePositionProps, 'state' | 'onEmail' | '
   }
   return needsEmail(state) ? (
     <li>
-      <EmailRequest isAutomatic onSave={onEmail} />
+      <EmailRequest isAutomatic form={state.forms?.email} onInput={onTypeEmail} onSave={onEmail} />
     </li>
   ) : null
 }
-
-/** A user who has signed in is asked only if replies can be emailed. */
-const needsEmail = ({ email, isEmailLocked, isIdentified, site }: ChatState) =>
-  !email && !isEmailLocked && (!isIdentified || site.emailsReplies === true)
 
 function describePosition(queue: ChatState['queue'], t: Translator): string {
   if (!queue) return t('queue.moment')

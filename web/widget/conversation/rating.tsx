@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { ChatActions } from '../../protocol/actions.ts'
-import type { Conversation } from '../../protocol/state.ts'
+import type { Conversation, FormValues } from '../../protocol/state.ts'
 import { useTranslator } from '../../ui/translator.ts'
 import type { Key } from '../../ui/words.ts'
 import './rating.css'
@@ -17,23 +17,30 @@ const FACES: readonly { score: number; word: Key; path: string }[] = [
 
 interface RatingProps {
   chat: ChatActions
-  submitted: Conversation['rating']
+  conversation: Conversation
+  /** The unsent comment, which may be for an earlier conversation. */
+  saved: FormValues | undefined
   /** False in an encrypted conversation, because comments are not encrypted. */
   canComment: boolean
 }
 
 /** Asks for a rating, with five faces and a comment. A face is submitted when it is pressed, and the last one wins. */
-export function Rating({ chat, submitted, canComment }: RatingProps) {
+export function Rating({ chat, conversation, saved, canComment }: RatingProps) {
   const t = useTranslator()
-  const [score, setScore] = useState(submitted?.score ?? 0)
-  const [comment, setComment] = useState(submitted?.comment ?? '')
+  const submitted = conversation.rating
+  // The conversation's key depends on how much of it has loaded.
+  const of = String(conversation.lastAt)
+  const unsent = saved?.of === of ? saved : undefined
+  const [chosen, setScore] = useState(0)
+  const score = chosen || (submitted?.score ?? Number(unsent?.score ?? 0))
+  const comment = unsent?.comment ?? submitted?.comment ?? ''
   const [isChanging, setChanging] = useState(false)
   const choose = (next: number) => {
     setScore(next)
     setChanging(true)
     chat.rate(next, submitted?.comment || undefined)
   }
-  if (submitted && !isChanging) {
+  if (submitted && !isChanging && !unsent) {
     return (
       <li class="rating is-rated">
         <Face path={FACES[submitted.score - 1]?.path ?? ''} />
@@ -50,6 +57,7 @@ export function Rating({ chat, submitted, canComment }: RatingProps) {
         onSubmit={event => {
           event.preventDefault()
           if (comment.trim() !== (submitted?.comment ?? '')) chat.rate(score, comment.trim() || undefined)
+          chat.setForm('rating')
           setChanging(false)
         }}
       >
@@ -82,7 +90,9 @@ export function Rating({ chat, submitted, canComment }: RatingProps) {
                 aria-label={t('rating.comment')}
                 placeholder={t('rating.comment')}
                 value={comment}
-                onInput={event => setComment(event.currentTarget.value)}
+                onInput={event =>
+                  chat.setForm('rating', { of, score: String(score), comment: event.currentTarget.value })
+                }
               />
             )}
             <button type="submit" class="btn primary">

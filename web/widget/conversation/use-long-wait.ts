@@ -4,7 +4,7 @@ import { last } from '../../ui/list.ts'
 
 const LONG_WAIT_MS = 120_000
 
-/** Whether the visitor has waited for two minutes, and no agent has written in this conversation. */
+/** Whether the visitor has waited for two minutes for an agent's reply. */
 export function useLongWait(isWithAgents: boolean, thread: readonly TimelineItem[]): boolean {
   const since = isWithAgents ? waitingSince(thread) : undefined
   const [isLong, setLong] = useState(false)
@@ -18,13 +18,18 @@ export function useLongWait(isWithAgents: boolean, thread: readonly TimelineItem
   return since !== undefined && isLong
 }
 
-/** When the conversation began, or continued after a bot's last message. Undefined once an agent has written. */
+/**
+ * When the conversation began, or continued after a bot's last message, or the visitor wrote after an agent's last one.
+ * Undefined while an agent has the last word.
+ */
 export function waitingSince(thread: readonly TimelineItem[]): number | undefined {
   let since: number | undefined
+  let isAnswered = false
   for (const item of thread) {
-    if (item.kind === 'message' && item.from === 'agent') return undefined
-    if (item.kind === 'message' && item.bot) since = undefined
+    if (item.kind === 'message' && item.from === 'visitor') isAnswered = false
+    if (item.kind === 'message' && item.from === 'agent') isAnswered = true
+    if (isAnswered || (item.kind === 'message' && item.bot)) since = undefined
     else if (item.kind !== 'prompt') since ??= item.at
   }
-  return since ?? last(thread)?.at
+  return isAnswered ? undefined : (since ?? last(thread)?.at)
 }

@@ -1,5 +1,5 @@
 // The fields of the form before the first message: their labels, types and validation.
-import type { Facts, FormField as Field } from '../../protocol/state.ts'
+import type { Facts, FormField as Field, FormValues } from '../../protocol/state.ts'
 import { localized } from '../../ui/locale.ts'
 import type { Key, Translator } from '../../ui/words.ts'
 
@@ -50,6 +50,13 @@ export const fieldsOf = (fields: readonly Field[] = [], isOpen: boolean): readon
   if (isOpen) return own
   return [...['name', 'email'].filter(name => !own.some(field => field.name === name)).map(name => ({ name })), ...own]
 }
+
+/** The known address, and what the visitor has entered. A saved value is ignored if the form no longer has its field. */
+export const valuesOf = (fields: readonly Field[], saved: FormValues, email: string | undefined): Values =>
+  new Map([
+    ...Object.entries(email ? { email } : {}),
+    ...Object.entries(saved).filter(([name]) => fields.some(field => field.name === name)),
+  ])
 
 export function validateField(field: Field, value = ''): Key | null {
   const text = value.trim()

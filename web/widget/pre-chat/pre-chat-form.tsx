@@ -12,7 +12,7 @@ import { Header } from '../header.tsx'
 import { describeOpening } from '../opening.ts'
 import { TeamChoice } from '../team-choice.tsx'
 import { CustomField } from './custom-field.tsx'
-import { factsOf, fieldsOf, type Values, validateField } from './fields.ts'
+import { factsOf, fieldsOf, validateField, valuesOf } from './fields.ts'
 import { FormField } from './form-field.tsx'
 import './pre-chat.css'
 
@@ -32,13 +32,16 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
   const t = useTranslator()
   const { site } = state
   const form = useRef<HTMLFormElement>(null)
-  const [values, setValues] = useState<Values>(new Map(state.email ? [['email', state.email]] : []))
-  const [team, setTeam] = useState(state.team)
+  const saved = state.forms?.preChat ?? {}
+  // Autofill changes several fields before the next render.
+  const save = (name: string, value: string) => chat.setForm('preChat', { ...chat.state.forms?.preChat, [name]: value })
+  const team = site.teams.find(each => each.team === saved.team)?.team ?? state.team
   // Validation errors appear after the first attempt to submit, and then update as the visitor types.
   const [isSubmitted, setSubmitted] = useState(false)
   const message = state.draft
   const isOpen = !isAway(site)
   const fields = fieldsOf(site.appearance.fields, isOpen)
+  const values = valuesOf(fields, saved, state.email)
   const messageError: Key | null = !message.trim()
     ? 'form.required'
     : byteLength(message.trim()) > TEXT_BYTES_MAX
@@ -56,7 +59,9 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
     // Emptying the address that the form showed deletes it.
     chat.about({ ...(state.email && values.has('email') && { email: '' }), ...factsOf(values, fields) }, true)
     if (team && team !== state.team) chat.setTeam(team)
-    if (chat.send(message.trim())) onSent()
+    if (!chat.send(message.trim())) return
+    chat.setForm('preChat')
+    onSent()
   }
 
   return (
@@ -96,7 +101,9 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
             </p>
           </div>
         )}
-        {site.teams.length > 1 && <TeamChoice teams={site.teams} chosen={team} onChoose={setTeam} />}
+        {site.canChooseTeam && (
+          <TeamChoice teams={site.teams} chosen={team} onChoose={chosen => save('team', chosen)} />
+        )}
         {fields.map(field => (
           <CustomField
             key={field.name}
@@ -104,7 +111,7 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
             locale={locale}
             value={values.get(field.name) ?? ''}
             error={isSubmitted ? validateField(field, values.get(field.name)) : null}
-            onChange={value => setValues(before => new Map(before).set(field.name, value))}
+            onChange={value => save(field.name, value)}
           />
         ))}
         <FormField id="message" label={t('form.message')} error={isSubmitted ? messageError : null}>

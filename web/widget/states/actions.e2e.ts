@@ -65,8 +65,10 @@ it('Escape closes the menu first, and then the panel', async () => {
   const more = page.getByRole('button', { name: 'More', exact: true })
   await more.press('Enter')
   await page.getByRole('menu').waitFor()
-  await page.keyboard.press('ArrowDown')
-  await expect.poll(() => page.evaluate(() => document.activeElement?.textContent)).toBe('Turn sound off')
+  for (const item of ['Add email address', 'Turn sound off']) {
+    await page.keyboard.press('ArrowDown')
+    await expect.poll(() => page.evaluate(() => document.activeElement?.textContent)).toBe(item)
+  }
   await page.keyboard.press('Escape')
   await expect.poll(() => page.getByRole('menu').count()).toBe(0)
   await expect.poll(() => more.evaluate(button => button === document.activeElement)).toBe(true)

@@ -16,6 +16,7 @@ function statesOf(text: string): Record<string, PreviewState> {
       privacy_url: 'javascript:window.harmed=1',
     },
     teams: [text, 'short'].map(name => ({ team: name, name })),
+    canChooseTeam: true,
     agents: [author, agent('', 'a2')],
   })
   const files = [

@@ -3,7 +3,7 @@
 import type { ChatActions } from '../../protocol/actions.ts'
 import type { HostActions, HostState } from '../../protocol/host.ts'
 import { Observable } from '../../protocol/observable.ts'
-import type { ChatState, Facts, MessageItem } from '../../protocol/state.ts'
+import type { ChatState, Facts, FormName, FormValues, MessageItem } from '../../protocol/state.ts'
 import { message, waiting } from './fixtures.ts'
 
 class PreviewStore<State extends object> extends Observable<State> {
@@ -91,6 +91,10 @@ export class PreviewChat extends PreviewStore<ChatState> implements ChatActions 
   typing(draft: string) {
     this.set({ draft })
   }
+  setForm(name: FormName, values?: FormValues) {
+    this.set({ forms: { ...this.state.forms, [name]: values } })
+  }
+  retryLoading() {}
   read() {
     if (this.state.unread) this.set({ unread: 0, firstUnread: null })
   }

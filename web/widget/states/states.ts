@@ -149,7 +149,7 @@ export const states: Record<string, (locale: string) => PreviewState> = {
     ]
     return {
       chat: state({
-        site: shop(locale, { appearance, teams: teams.map(name => ({ team: name, name })) }),
+        site: shop(locale, { appearance, teams: teams.map(name => ({ team: name, name })), canChooseTeam: true }),
         draft: localize(
           locale,
           'One pole of my tent arrived cracked. Can I get just the pole?',

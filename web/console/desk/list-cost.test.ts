@@ -1,0 +1,253 @@
+// Tests that connecting and clicking on a list cost what they show, and that tickets which are not loaded still alert.
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { accountKey } from '../../api/stored-drafts.ts'
+import { memoryStore, type Store } from '../../protocol/store.ts'
+import { type Alert, AlertTracker } from '../notifications/alerts.ts'
+import { Screen } from '../screen.ts'
+import { FakeSite } from '../testing/fake-site.ts'
+import { Desk } from './desk.ts'
+import { Lists } from './lists.ts'
+import { ownRisk } from './sla.ts'
+
+const HOUR = 3_600_000
+const account = { site: 'demo', name: 'fern', agent: 'a1', token: 'at_1' }
+
+let site: FakeSite
+let desk: Desk
+let lists: Lists
+let alerts: Alert[]
+let isSignedOut: boolean
+
+const advanceTime = (ms: number) => vi.advanceTimersByTimeAsync(ms)
+const sessions = () => lists.state.entries.map(({ session }) => session)
+const limits = () =>
+  site.urls.filter(url => url.pathname === '/v1/inbox').map(url => Number(url.searchParams.get('limit')))
+const loaded = () => [...new Set(site.urls.flatMap(url => /conversations\/(\w+)/.exec(url.pathname)?.[1] ?? []))]
+
+beforeEach(() => {
+  vi.useFakeTimers({ now: 1_800_000_000_000 })
+  site = new FakeSite()
+  vi.stubGlobal('fetch', site.fetch)
+})
+
+afterEach(() => {
+  lists.stop()
+  desk.stop()
+  vi.useRealTimers()
+  vi.unstubAllGlobals()
+})
+
+/** `t0` has waited longest. */
+function addTickets(count: number, isOwned = true) {
+  for (let at = 0; at < count; at++) {
+    site.add(`t${at}`, {}, { channel: 'email' })
+    site.visitor(`t${at}`, 'Where is my parcel?', HOUR - at)
+    if (isOwned) site.assign(`t${at}`, 'a1', HOUR - at)
+  }
+}
+
+async function open(store: Store = memoryStore()) {
+  isSignedOut = false
+  const onLogout = () => {
+    isSignedOut = true
+  }
+  desk = new Desk(account, { nodes: ['http://node/'], connect: site.connect, store, onLogout })
+  lists = new Lists(desk)
+  alerts = []
+  const tracker = new AlertTracker()
+  const check = () =>
+    alerts.push(...tracker.update(desk.state, lists.state), ...tracker.updateTotals(lists.state, Date.now()))
+  desk.subscribe(check)
+  lists.subscribe(check)
+  void desk.start()
+  await advanceTime(6000)
+}
+
+test('connecting with 2,000 tickets loads the live chat and two pages of rows, once', async () => {
+  addTickets(2000)
+  site.visitor('chat', 'Hello', 2 * HOUR)
+  site.assign('chat', 'a1', 2 * HOUR)
+  await open()
+  expect(loaded()).toEqual(['chat'])
+  // The newest, those resolved today, the longest waiting, the check for changes, and the unread count twice.
+  expect(limits().sort((a, b) => b - a)).toEqual([50, 30, 30, 1, 1, 1])
+  expect(site.requests.filter(({ path }) => path === 'me')).toHaveLength(1)
+  expect(sessions().slice(0, 3)).toEqual(['chat', 't0', 't1'])
+  expect(lists.state).toMatchObject({ isLoaded: true, total: 2001, ownCount: 2001 })
+  lists.setVisibleRange(100, 120)
+  await advanceTime(100)
+  expect(sessions().slice(1, 121)).toEqual(Array.from({ length: 120 }, (_, at) => `t${at}`))
+  expect(alerts).toEqual([])
+})
+
+test('the unread count includes tickets that are not loaded, and follows reading and transfers', async () => {
+  addTickets(200)
+  await open()
+  expect([lists.state.ownRows.length, lists.state.ownUnread]).toEqual([80, 200])
+  const conversation = desk.conversation('t100')
+  await advanceTime(100)
+  conversation.markRead()
+  // The fake site does not store cursors.
+  const stored = site.sessions.get('t100')
+  if (stored) stored.view = { ...stored.view, agent_cursor: { received: 2, read: 2 } }
+  site.assign('t101', 'a2')
+  await advanceTime(6000)
+  expect(lists.state.ownUnread).toBe(198)
+  site.isDown = true
+  await advanceTime(20_000)
+  expect(lists.state.ownUnread).toBe(198)
+})
+
+test('a ticket that becomes at risk behind the loaded rows is counted, and alerts once', async () => {
+  addTickets(200)
+  for (const [at, stored] of [...site.sessions.values()].entries()) {
+    const warn_ms = Date.now() + (at === 100 ? 60_000 : HOUR)
+    stored.sla = { target: 'first_response', warn_ms, due_ms: Date.now() + 2 * HOUR + at }
+  }
+  await open()
+  site.visitor('t199', 'Any news?')
+  await advanceTime(10_000)
+  const risk = () => ownRisk(lists.state.ownRows, lists.state.ownTotals, Date.now())
+  expect(risk().count).toBe(0)
+  alerts = []
+  await advanceTime(120_000)
+  expect(lists.state.ownRows.map(({ session }) => session)).not.toContain('t100')
+  expect([risk(), alerts]).toEqual([{ count: 1, first: 't100' }, [{ kind: 'more_at_risk', session: 't100' }]])
+})
+
+test('a label on an unread ticket is silent, and its next question is not', async () => {
+  addTickets(200)
+  await open()
+  for (const session of ['t0', 't100']) site.append(session, { kind: 'label', label: 'vip' })
+  await advanceTime(1000)
+  expect(lists.row('t100')?.labels).toEqual(['vip'])
+  expect(alerts).toEqual([])
+  site.visitor('t100', 'Where is my parcel?')
+  await advanceTime(1000)
+  expect(alerts).toEqual([{ kind: 'message', session: 't100' }])
+})
+
+test('a change between the first list and the subscription is not lost', async () => {
+  const { connect } = site
+  site.connect = (...args) => {
+    site.isDown = true
+    setTimeout(() => {
+      site.isDown = false
+      addTickets(1)
+      site.visitor('t0', 'Any news?')
+    }, 50)
+    site.connect = connect
+    return connect(...args)
+  }
+  await open()
+  expect(lists.state.entries.map(({ row }) => row?.text)).toEqual(['Any news?'])
+})
+
+test.each([3, 200])('a question in one of %i tickets alerts without loading it, also after a gap', async count => {
+  addTickets(count)
+  await open()
+  site.visitor('t1', 'Any news?')
+  await advanceTime(600)
+  expect(lists.state.ownRows.find(({ session }) => session === 't1')).toMatchObject({ unread: 2, text: 'Any news?' })
+  site.disconnect()
+  site.visitor('t2', 'Hello?')
+  await advanceTime(10_000)
+  expect(alerts).toEqual(['t1', 't2'].map(session => ({ kind: 'message', session })))
+  expect(loaded()).toEqual([])
+})
+
+test('a ticket that is shown gets its events, and is not loaded again after a reconnect', async () => {
+  addTickets(3)
+  await open()
+  const conversation = desk.conversation('t1')
+  await advanceTime(100)
+  site.visitor('t1', 'Any news?')
+  await advanceTime(10)
+  expect(conversation.row?.text).toBe('Any news?')
+  conversation.markRead()
+  await advanceTime(1000)
+  expect(alerts).toEqual([{ kind: 'message', session: 't1' }])
+  site.urls = []
+  site.disconnect()
+  await advanceTime(2000)
+  expect([desk.state.connection, loaded()]).toEqual(['online', []])
+})
+
+test('a ticket that was assigned during a gap appears, although an older copy is cached', async () => {
+  addTickets(1, false)
+  await open()
+  desk.conversation('t0')
+  await advanceTime(100)
+  site.disconnect()
+  site.assign('t0')
+  await advanceTime(2000)
+  expect([sessions(), alerts]).toEqual([['t0'], [{ kind: 'assigned', session: 't0' }]])
+})
+
+test("an earlier page's unsent reply is sent without showing its ticket", async () => {
+  addTickets(1)
+  const store = memoryStore()
+  const who = { visitor: 'a1', session: 't0', token: '' }
+  const entry = { device: 'd-old', n: 1, cid: 'c1', body: { text: 'On its way' }, at: Date.now(), who }
+  await store.write([[['unsent', `${accountKey(account)}/t0`, 'd-old', 1], entry]])
+  await open(store)
+  expect(site.sessions.get('t0')?.events.at(-1)?.text).toBe('On its way')
+})
+
+test('a conversation loads again after a node lacked the route, but not if it does not exist', async () => {
+  addTickets(1)
+  await open()
+  vi.stubGlobal('fetch', async () => Response.json({ detail: 'no such path' }, { status: 404 }))
+  const conversation = desk.conversation('t0')
+  await advanceTime(100)
+  expect(conversation.state.isNotFound).toBe(false)
+  vi.stubGlobal('fetch', site.fetch)
+  const unknown = desk.conversation('unknown')
+  await advanceTime(5000)
+  expect([conversation.row?.text, unknown.state.isNotFound]).toEqual(['Where is my parcel?', true])
+})
+
+test('a click on the queue loads one page, and a click on the own list none of its rows', async () => {
+  addTickets(500, false)
+  await open()
+  site.urls = []
+  lists.selectView('waiting')
+  lists.setVisibleRange(0, 22)
+  await advanceTime(1000)
+  expect(limits()).toEqual([30])
+  expect(lists.state.total).toBe(500)
+  site.urls = []
+  lists.selectView('mine')
+  await advanceTime(1000)
+  expect(site.urls.map(url => url.searchParams.get('state')).filter(Boolean)).toEqual(['closed'])
+})
+
+test('resolving a ticket that its reply has moved past the loaded rows opens the next one', async () => {
+  addTickets(100)
+  await open()
+  const screen = new Screen(desk, lists)
+  screen.openView('all')
+  screen.select('t0')
+  desk.conversation('t0')
+  await advanceTime(1000)
+  site.agent('t0', 'On its way')
+  await advanceTime(1000)
+  expect(sessions()).not.toContain('t0')
+  screen.resolve()
+  expect(screen.state.activeSession).toBe('t1')
+})
+
+test('a viewer stays signed in when the socket refuses them before their role is known', async () => {
+  site.people = site.people.map(person => ({ ...person, role: 'viewer' }))
+  vi.stubGlobal('fetch', async (url: string, init?: RequestInit) => {
+    await new Promise(resolve => setTimeout(resolve, 50))
+    return site.fetch(url, init)
+  })
+  site.connect = (_, events) => {
+    const error = { code: 'unauthorized', message: 'viewers cannot open a real-time connection' }
+    setTimeout(() => events.onOpen())
+    return { close() {}, send: () => void setTimeout(() => events.onFrame(JSON.stringify({ id: 1, error }))) }
+  }
+  await open()
+  expect([isSignedOut, desk.state.connection, desk.state.isSeatLoaded]).toEqual([false, 'online', true])
+})

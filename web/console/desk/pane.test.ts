@@ -1,0 +1,158 @@
+// Counts the requests that a displayed conversation causes.
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { memoryStore } from '../../protocol/store.ts'
+import { FakeSite } from '../testing/fake-site.ts'
+import { Desk } from './desk.ts'
+import type { Part } from './pane.ts'
+import type { Ticket } from './tickets.ts'
+
+const PARTS: Part[] = ['emails', 'customer', 'ticket', 'presence', 'sla']
+const CUSTOMER = 'conversations/s1/customer'
+
+let site: FakeSite
+let desk: Desk
+
+const advanceTime = (ms: number) => vi.advanceTimersByTimeAsync(ms)
+
+/** The requests about conversations since the last call. A pane request is shown as its parts. */
+function takeRequests(): string[] {
+  const urls = site.urls.splice(0).filter(({ pathname }) => /conversations|tickets/.test(pathname))
+  return urls.map(({ pathname, searchParams }) => searchParams.get('include') ?? pathname.replace(/.*\//, ''))
+}
+
+/** Does what `ConversationPane` does when it appears. */
+async function show() {
+  const conversation = desk.conversation('s1')
+  const stops = PARTS.map(part => conversation.pane.watch(part))
+  void conversation.refresh()
+  conversation.subscribe(() => desk.tickets.setVisible('conversation', conversation.row ? [conversation.row] : []))
+  await advanceTime(1000)
+  const hide = () => {
+    for (const stop of stops) stop()
+  }
+  return { conversation, hide }
+}
+
+beforeEach(async () => {
+  vi.useFakeTimers()
+  site = new FakeSite()
+  vi.stubGlobal('fetch', site.fetch)
+  const link = { account: 'care', address: 'mia@home.example', queued: [], text_unit: 'bytes' }
+  site.add('s1', {}, { channel: 'email', link })
+  site.visitor('s1', 'My tent leaks')
+  site.tickets = [
+    { session: 's1', number: 7, turn: 'owed', linked: ['forward', 'other'] },
+    { session: 'forward', side: true, linked: ['s1'] },
+  ] as unknown as Ticket[]
+  site.fixed.set('conversations/s1/emails', { emails: [], thread: null, next: null })
+  site.fixed.set(CUSTOMER, { scope: 'session' })
+  const account = { site: 'demo', name: 'fern', agent: 'a1', token: 'at_1' }
+  desk = new Desk(account, { nodes: ['http://node/'], connect: site.connect, store: memoryStore(), onLogout() {} })
+  void desk.start()
+  await advanceTime(1000)
+})
+
+afterEach(() => {
+  desk.stop()
+  vi.useRealTimers()
+  vi.unstubAllGlobals()
+})
+
+async function showOwn() {
+  site.assign('s1')
+  const shown = await show()
+  // The desk polls conversations that are unread.
+  shown.conversation.markRead()
+  takeRequests()
+  return shown
+}
+
+test('opening a ticket takes one request', async () => {
+  const { conversation } = await show()
+  expect(takeRequests()).toEqual([`conversation,${PARTS}`])
+  expect(conversation.state).toMatchObject({
+    items: [{ text: 'My tent leaks' }],
+    customer: { scope: 'session' },
+    emails: { address: 'mia@home.example' },
+    ticket: { sides: ['forward'] },
+    presence: { visitors: [] },
+  })
+  expect(desk.tickets.get('s1')?.number).toBe(7)
+})
+
+test('a reply is followed by one request, without the customer', async () => {
+  const { conversation } = await showOwn()
+  conversation.sendMessage('We will replace it.')
+  await advanceTime(6000)
+  expect(takeRequests()).toEqual(['events', 'conversation,emails,ticket,sla'])
+})
+
+test('an event that overtakes a response makes its parts load again', async () => {
+  const { conversation } = await showOwn()
+  vi.stubGlobal('fetch', async (url: string, init?: RequestInit) => {
+    const response = await site.fetch(url, init)
+    if (conversation.head === 3) site.visitor('s1', 'And a pole is missing')
+    return response
+  })
+  site.visitor('s1', 'Any news?')
+  await advanceTime(1000)
+  expect(takeRequests()).toEqual(Array(2).fill('conversation,emails,customer,ticket,sla'))
+})
+
+test('taking and resolving a chat use the view that they return', async () => {
+  site.visitor('s2', 'Hello')
+  const conversation = desk.conversation('s2')
+  await advanceTime(1000)
+  takeRequests()
+  void desk.take('s2', 1).then(() => conversation.markRead())
+  await advanceTime(1000)
+  expect(conversation.isMine).toBe(true)
+  void desk.resolve('s2')
+  await advanceTime(1000)
+  expect(conversation.state.view).toMatchObject({ state: 'closed', conversation: null })
+  expect(takeRequests()).toEqual(['take', 'close'])
+})
+
+test('a missing part is retried alone, and delays nothing else', async () => {
+  site.missingParts = ['customer']
+  const { conversation } = await show()
+  expect([conversation.state.items.length, conversation.state.customer]).toEqual([1, undefined])
+  expect(takeRequests().slice(1)).toEqual(['customer'])
+  site.missingParts = []
+  await advanceTime(7000)
+  expect(takeRequests()).toEqual(['customer'])
+  expect(conversation.state.customer).toEqual({ scope: 'session' })
+})
+
+test('the parts load after an outage, without a flood of retries', async () => {
+  let attempts = 0
+  vi.stubGlobal('fetch', (url: string, init?: RequestInit) => {
+    if (!url.includes('/pane')) return site.fetch(url, init)
+    attempts++
+    return Promise.resolve(Response.json({}, { status: 503 }))
+  })
+  const { conversation } = await show()
+  await advanceTime(9000)
+  expect(attempts).toBeLessThanOrEqual(4)
+  vi.stubGlobal('fetch', site.fetch)
+  await advanceTime(4000)
+  expect(conversation.state).toMatchObject({ customer: { scope: 'session' }, ticket: { sides: ['forward'] } })
+})
+
+test('only displayed parts are polled', async () => {
+  const { hide } = await showOwn()
+  vi.stubGlobal('document', Object.assign(new EventTarget(), { hidden: false }))
+  await advanceTime(10_000)
+  expect(takeRequests()).toEqual(['presence'])
+  hide()
+  await advanceTime(60_000)
+  expect(takeRequests().filter(parts => parts !== 'conversation')).toEqual([])
+})
+
+test('more missed events than a response has leave no gap', async () => {
+  const { conversation } = await show()
+  for (let nth = 0; nth < 150; nth++) site.visitor('s1', 'Any news?')
+  void conversation.refresh()
+  await advanceTime(1000)
+  expect(conversation.state.items).toHaveLength(151)
+})

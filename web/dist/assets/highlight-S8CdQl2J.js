@@ -1,1 +1,0 @@
-import{Lr as e,O as t,br as n}from"./console-CfGP-6BW.js";function r({text:r,query:i}){let[a,o,s]=t(r,i)??[r];return n(e,{children:[a,o&&n(`mark`,{children:o}),s]})}export{r as t};

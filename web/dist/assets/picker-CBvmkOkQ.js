@@ -1,1 +1,0 @@
-import{t as e}from"./modal-DraAcgEn.js";import{t}from"./picker-DySypo3f.js";import{Zt as n,br as r}from"./console-CfGP-6BW.js";function i(e){let i=n(),a=e=>{let t=i.state.dialog;e.pick(),!e.staysOpen&&i.state.dialog===t&&i.open(null)};return r(t,{...e,onPick:a,onClose:()=>i.open(null)})}function a(t){let i=n();return r(e,{...t,onClose:()=>i.open(null)})}export{i as n,a as t};

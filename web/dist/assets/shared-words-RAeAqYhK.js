@@ -1,0 +1,1 @@
+import{ut as e}from"./admin-DMKFrYVU.js";var t=()=>e();export{t};

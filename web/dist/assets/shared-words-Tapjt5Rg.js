@@ -1,1 +1,0 @@
-import{ut as e}from"./admin-H-_Gr3li.js";var t=()=>e();export{t};

@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./console-JBTho23e.css","./template-dialog-D7K2SA0O.css"])))=>i.map(i=>d[i]);
-import{Dr as e,Or as t,Yt as n,Zt as r,fr as i,yr as a}from"./console-CfGP-6BW.js";var o=a(()=>i(()=>import(`./template-dialog-hofsiP4s.js`).then(e=>e.TemplateDialog),__vite__mapDeps([0,1]),import.meta.url));function s(){let{api:i}=r().desk,a=n().me.role===`viewer`,[o,s]=e([]);return t(()=>{a||i.get(`whatsapp-numbers`).then(e=>s(e.numbers),()=>{})},[i,a]),o}export{s as n,o as t};
