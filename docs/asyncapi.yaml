@@ -923,6 +923,9 @@ components:
           maxItems: 500
           items:
             $ref: '#/components/schemas/session_seq'
+        defer_tickets:
+          type: boolean
+          description: For agents, in JSON. Follow a ticket that is not in resume only once a ping names it in heads.
     envelope:
       description: An end-to-end encrypted message or note, with bytes in Base64. See reference/end-to-end.md.
       type: object
@@ -1692,6 +1695,9 @@ components:
                 description: The deadlines for the next reply, if an SLA target applies.
               left_ms:
                 type: integer
+              message_ms:
+                type: integer
+                description: When the last message was stored.
         gone:
           type: array
           items:
