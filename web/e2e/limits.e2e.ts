@@ -73,7 +73,8 @@ test("an agent's rate-limited replies arrive once and in order", async () => {
   page.on('response', response => {
     if (response.status() === 429) refusals++
   })
-  await page.locator(`#row-${session}`).click()
+  // The previous chat is assigned at the same time and moves the row, so a click at its position could miss it.
+  await page.locator(`#row-${session}`).dispatchEvent('click')
   const field = page.getByRole('textbox', { name: 'Reply to Ann' })
   for (const text of TEXTS) {
     await field.fill(text)
