@@ -202,7 +202,10 @@ impl<W: ClusterAccess> RecordedWorkload<W> {
         let mut since = tokio::time::Instant::now();
         // A pending question may end only at its deadline, or with an answer after it.
         let quiet_for = if self.shared.config.has_bot { bot::ANSWER_TIMEOUT + 2 * QUIET_FOR } else { QUIET_FOR };
-        while since.elapsed() < quiet_for {
+        // Nobody answers offers any more. Each one that expires sets an agent to Away, which can requeue their chats.
+        let agents = u32::try_from(self.shared.config.agents).expect("a run has few agents");
+        let offers_expire_in = self.shared.config.accept_within.unwrap_or_default() * agents;
+        while since.elapsed() < quiet_for + offers_expire_in {
             tokio::time::sleep(POLL_INTERVAL).await;
             let now = self.shared.recorder.len();
             if now != last {
