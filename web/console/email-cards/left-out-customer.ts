@@ -18,7 +18,7 @@ export function useLeftOutCustomer(state: ConversationState, isSide: boolean): v
   }, [page, state.items, isSide])
 }
 
-/** Returns their address, if any. `lastEnvelope` stands in for an own reply whose headers have not loaded yet. */
+/** Returns their address, if any. Uses `lastEnvelope` for a reply whose headers have not loaded yet. */
 export function leftOutCustomer(
   { thread, emails, customer_since = 0 }: ThreadEmails,
   items: ConversationState['items'],
