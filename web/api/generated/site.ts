@@ -994,7 +994,6 @@ export interface components {
             readonly bcc: readonly components["schemas"]["EmailAddressView"][];
             readonly cc: readonly components["schemas"]["EmailAddressView"][];
             readonly former_addresses?: readonly string[];
-            readonly forwarded_from?: string | null;
             readonly from?: components["schemas"]["EmailAddressView"] | null;
             readonly has_signature: boolean;
             readonly html_url?: string | null;

@@ -171,11 +171,3 @@ it('highlights the new addresses of a reply while they are among its recipients'
     hintsOf(reply, { ...both, cc, bcc: [], subject: '', signature: true }, undefined).added
   expect([added(['fitter', 'kim']), added([])]).toEqual([['fitter'], []])
 })
-
-it('quotes the customer of a forward by default', () => {
-  const forward = { of: 1, last: 1, author: 'ben', forwarded_from: 'mia', to: [], cc: [], bcc: [] }
-  const page = { thread: { quoting: true }, emails: [forward] } as unknown as Parameters<typeof quotationOf>[0]
-  const to = (address: string) => ({ to: [address], cc: [], bcc: [], subject: '', signature: true })
-  expect(quotationOf(page, 1, to('mia'))).toMatchObject({ author: 'mia', isDefault: true })
-  expect(quotationOf(page, 1, to('noa'))).toMatchObject({ author: 'ben', isDefault: false })
-})

@@ -120,10 +120,7 @@ export function noticeOf({ audience, customer }: Reply, shown: Envelope, hints: 
 export function quotationOf({ thread, emails }: ThreadEmails, seq: number, shown: Envelope) {
   const email = emailAt(emails, seq)
   if (!email?.of || !thread) return null
-  const { of, forwarded_from, from, reply_to = [], to, cc, bcc } = email
-  // The customer of a forward is quoted only with their own words.
-  const isNarrowed = forwarded_from && RECIPIENT_FIELDS.some(field => shown[field].includes(forwarded_from))
-  const author = isNarrowed ? forwarded_from : email.author
+  const { of, author, from, reply_to = [], to, cc, bcc } = email
   const known = [author, ...[from, ...reply_to, ...to, ...cc, ...bcc].map(each => each?.address)]
   const isShared = RECIPIENT_FIELDS.every(field => shown[field].every(address => known.includes(address)))
   return { of, author, isShared, isDefault: thread.quoting && isShared }

@@ -31,7 +31,6 @@ export interface ThreadEmails {
     message_id?: string
     verification?: string
     is_from_teammate?: boolean
-    forwarded_from?: string | null
     reply?: (Audience & { offered: readonly string[]; new?: readonly string[]; subject?: string }) | null
   }[]
   thread: {

@@ -61,29 +61,6 @@ pub(super) fn forwarded_sender(text: &str, own: [&str; 2]) -> Option<Contact> {
     Some(Contact { address, name: String::new() })
 }
 
-/// What `sender` wrote in the email that a text forwards. It ends at the first sign of someone else's words: the end of
-/// its `>` markers, a signature, or the header of another email.
-pub(super) fn forwarded_text(text: &str, sender: &str) -> Option<String> {
-    // A teammate's own `From:` line is not followed by further fields.
-    let is_header = |(line, next): (&str, &str)| {
-        sender_in(line).is_some_and(|found| found == sender) && next.contains([':', '：', '|'])
-    };
-    let mut lines = text.lines().skip(text.lines().zip(text.lines().skip(1)).position(is_header)?);
-    let marker = if lines.next()?.starts_with('>') { ">" } else { "" };
-    let body = lines
-        .map_while(|line| line.strip_prefix(marker))
-        .map(|line| line.strip_prefix(' ').filter(|_| !marker.is_empty()).unwrap_or(line))
-        .skip_while(|line| !line.trim().is_empty())
-        .take_while(|line| !is_rule(line) && sender_in(line).is_none());
-    let body = body.collect::<Vec<_>>().join("\n");
-    Some(body.trim().to_owned()).filter(|body| !body.is_empty())
-}
-
-/// Whether the line is a signature's delimiter, or looks like `----- Original Message -----`.
-fn is_rule(line: &str) -> bool {
-    ["--", "__"].into_iter().any(|rule| line.trim().starts_with(rule) && line.trim().ends_with(rule))
-}
-
 /// The address in a line such as `From: Mia <mia@example.org>`.
 fn sender_in(line: &str) -> Option<String> {
     let (name, value) = line.trim_start_matches(['>', '*', '|', ' ']).split_once([':', '：', '|'])?;
@@ -134,28 +111,4 @@ fn addresses_in(email: &Part<'_>, headers: &[&str]) -> Vec<String> {
 
 fn normalized(text: &str) -> Option<String> {
     address(text).map(|address| address.to_string().to_ascii_lowercase())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::forwarded_text;
-
-    #[test]
-    fn forwarded_text_leaves_out_the_words_around_it() {
-        let header = "From: Mia <mia@example.org>\nSubject: Door";
-        let marked = "> From: mia@example.org\n> Subject: Door\n>\n> It is broken.\n>\n> Mia";
-        for text in [
-            format!("She is rude\n\n--- Forwarded message ---\n{header}\n\nIt is broken.\n\nMia"),
-            format!("{header}\n\nIt is broken.\n\nMia\n\n-- \nBen, who finds her rude"),
-            format!("{header}\n\nIt is broken.\n\nMia\n\nFrom: ben@shop.example\n\nShe is rude"),
-            format!(
-                "From: mia@example.org\n\nShe is rude\n\n--- Forwarded message ---\n{header}\n\nIt is broken.\n\nMia"
-            ),
-            format!("She is rude\n\n{marked}\n\nReally rude"),
-        ] {
-            assert_eq!(forwarded_text(&text, "mia@example.org").as_deref(), Some("It is broken.\n\nMia"), "{text}");
-            assert_eq!(forwarded_text(&text, "noa@example.org"), None);
-        }
-        assert_eq!(forwarded_text(&format!("{header}\nShe is rude"), "mia@example.org"), None);
-    }
 }

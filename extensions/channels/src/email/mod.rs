@@ -71,7 +71,6 @@ pub use new_customer::change_customer;
 pub use outgoing::Batch;
 pub use own_links::OPEN_CHAT_PARAMETER;
 pub use placement::{email_pin, erased_thread_ids, import_pin, mark_as_side, message_pin, start_thread};
-pub use quote::forwarded_from;
 pub use reply::{Received, Reply, Wrapping, extract_raw_email, fuzz, read};
 pub use reply_text::SentText;
 pub use thread::without_prefixes;

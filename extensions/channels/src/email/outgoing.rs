@@ -220,15 +220,11 @@ impl Batch {
         let is_wanted = choice.unwrap_or_else(|| super::Mailbox::has_quoting(account));
         let reply = work.messages[0].1.as_deref().filter(|event| is_wanted && is_reply(event));
         let Some((reply, headers)) = reply.zip(self.headers.as_ref()) else { return Ok(()) };
-        let mut quote = match Quote::find(host, account, session, reply).await {
+        let quote = match Quote::find(host, account, session, reply).await {
             Err(error) if error.is_temporary() && choice.is_some() => return Err(Failure::retry(error.detail)),
             found => found.ok().flatten(),
         };
         let recipients: Vec<&str> = recipients_of(headers).map(String::as_str).collect();
-        let customer = work.link.to.address.as_str();
-        if let Some(quote) = quote.as_mut().filter(|_| recipients.contains(&customer)) {
-            quote.narrow_to(account, customer);
-        }
         self.quote = quote.filter(|quote| choice.is_some() || quote.is_known_to(&recipients));
         if let Some(quote) = &mut self.quote {
             let earlier = quote.add_earlier(host, account, session, reply.seq, &recipients);

@@ -3,7 +3,6 @@
 //! An earlier email is quoted only if every recipient was on it.
 
 use super::answered::{Answered, reply_to};
-use super::contact::{forwarded_sender, forwarded_text};
 use super::context::history_page;
 use super::erased_recipients::is_erased_since;
 use super::safe_html::escape;
@@ -61,13 +60,6 @@ impl Quote {
         let events = history_page(host, account, session, page, email.last - email.of + 1).await?;
         let answered = Passage::of_email(account, &email, at_ms, &events);
         Ok((!answered.text.is_empty()).then_some(Quote { answered, earlier: Vec::new() }))
-    }
-
-    /// If the answered email forwards one of the customer's, quotes only what the customer wrote.
-    pub fn narrow_to(&mut self, account: &Account, customer: &str) {
-        if let Some(forwarded) = self.answered.forwarded(account).filter(|one| one.headers.author == customer) {
-            self.answered = forwarded;
-        }
     }
 
     /// Whether all these addresses were on the answered email.
@@ -130,18 +122,6 @@ impl Passage {
         Passage::new(account, email.of, stored_ms, email.headers.clone(), text_of(account, email, events))
     }
 
-    /// The email that a thread's first one forwards, unless its sender got the forward too. Its date is unknown.
-    fn forwarded(&self, account: &Account) -> Option<Passage> {
-        if self.seq != 1 {
-            return None;
-        }
-        let author = forwarded_sender(&self.text, [account.get("address"), self.headers.author.as_str()])?.address;
-        let text = forwarded_text(&self.text, &author).filter(|_| !chat::is_on_email(&self.headers, &author))?;
-        let heading = format!("<{author}>:");
-        let headers = EmailHeaders { author, ..self.headers.clone() };
-        Some(Passage { seq: self.seq, stored_ms: self.stored_ms, headers, heading, text })
-    }
-
     fn is_known_to(&self, recipients: &[&str]) -> bool {
         recipients.iter().all(|one| chat::is_on_email(&self.headers, one))
     }
@@ -165,15 +145,7 @@ impl Passage {
 /// because a short one is recognized only there.
 pub(super) fn possible_quotes(account: &Account, events: &[Event]) -> Vec<String> {
     let paragraphs = |Passage { heading, text, .. }: Passage| [format!("{heading}\n{text}"), text];
-    let mut passages = passages(account, events);
-    passages.extend(passages.first().and_then(|first| first.forwarded(account)));
-    passages.into_iter().flat_map(paragraphs).collect()
-}
-
-/// The sender of the email that this one forwards, if a reply to them can quote it. `events` have its messages.
-pub fn forwarded_from(account: &Account, email: &HeadersEvent, events: &[Event]) -> Option<String> {
-    let first = Some(email).filter(|email| email.of == 1)?;
-    Some(Passage::of_email(account, first, 0, events).forwarded(account)?.headers.author)
+    passages(account, events).into_iter().flat_map(paragraphs).collect()
 }
 
 /// The emails among `events`, oldest first, without notes, recalled messages, and the texts of rules.

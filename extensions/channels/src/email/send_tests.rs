@@ -462,15 +462,16 @@ fn subject_of_a_reply_does_not_rename_the_ticket() {
 }
 
 #[test]
-fn customer_of_a_forward_is_quoted_without_the_teammates_words() {
+fn teammates_forward_is_not_quoted_to_its_customer() {
     let desk = quoting_desk();
     desk.host.set_version(proto::version::Feature::OpenThreads.since());
     desk.host.fake.state().teammates.insert(NOA.into());
-    let body = format!("She is rude\r\n\r\nFrom: Mia <{MIA}>\r\nSubject: Door\r\n\r\nIt is broken");
+    let body = format!("She is rude\r\n\r\nFrom: Mia <{MIA}>\r\nSubject: Door\r\n\r\nIt is broken (she broke it)");
     let thread = desk.receive(email(NOA, 1, "", &body));
     desk.give_to(thread, Vec::new(), MIA).unwrap();
     desk.write(thread, "We will repair it.", None);
     for body in bodies(&desk.send_next(thread)) {
-        assert!(body.contains("It is broken") && !body.contains("rude") && !body.contains(NOA), "{body}");
+        assert!(body.contains("We will repair it."), "{body}");
+        assert!(!body.contains("she broke it") && !body.contains("rude") && !body.contains(NOA), "{body}");
     }
 }

@@ -2,7 +2,7 @@
 
 use super::audience::{self, EmailAudience, ThreadPeople};
 use actix_web::web::{Data, Json, Path, Query, ReqData};
-use channels::email::{Mailbox, forwarded_from};
+use channels::email::Mailbox;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_channels::accounts;
@@ -92,9 +92,6 @@ pub struct EmailHeadersView {
     /// default. Always false in an export.
     #[schema(required = false)]
     is_from_teammate: bool,
-    /// The customer, if this email forwards one of theirs. A reply to them quotes only that. Always null in an export.
-    #[schema(required = false)]
-    forwarded_from: Option<String>,
     /// For a failed email: the customer's addresses that it had before the address or the customer was changed, oldest
     /// first. A resend goes to the current one. Always empty in an export.
     #[schema(required = false)]
@@ -184,7 +181,6 @@ pub(crate) async fn of_page(
                     Box::pin(audience::of_email(app, account, state, headers, event.ts_ms, last_reply)).await?;
                 email.is_from_teammate =
                     headers.from == Party::Visitor && state.open.is_from_teammate(&headers.headers);
-                email.forwarded_from = forwarded_from(account, headers, events).filter(|one| *one == state.contact);
                 email.former_addresses = state.open.former_addresses_of(headers.of);
             }
         }
@@ -300,7 +296,6 @@ impl EmailHeadersView {
             author: headers.author.clone(),
             is_new_author: false,
             is_from_teammate: false,
-            forwarded_from: None,
             former_addresses: Vec::new(),
             verified: headers.is_verified(),
             // Filtered emails and our own are never checked.
