@@ -2,11 +2,11 @@
 //! Invariant: every condition contains the site, so that texts of other sites cannot be found.
 
 use super::schema::Fields;
-use super::words::{Word, spellings, words_of_query};
+use super::words::{Word, ending_prefix, spellings, words_of_query};
 use proto::ids::SiteId;
-use std::collections::BTreeSet;
+use std::ops::Bound;
 use tantivy::Term;
-use tantivy::query::{BooleanQuery, Occur, PhraseQuery, Query, TermQuery};
+use tantivy::query::{BooleanQuery, Occur, PhraseQuery, Query, RangeQuery, TermQuery};
 use tantivy::schema::IndexRecordOption;
 
 /// The maximum length of a search text, in bytes.
@@ -31,13 +31,23 @@ pub struct ParsedQuery {
     parts: Vec<Part>,
 }
 
-/// A part matches a text that contains its phrase or one of its spellings.
+/// A part matches a text that contains its phrase, one of its spellings, or a number with one of its endings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Part {
     /// One word, or the words inside quotation marks, which must follow each other.
     phrase: Vec<Word>,
     /// The other spellings of the identifiers that contain the whole phrase.
     spellings: Vec<Word>,
+    /// Prefixes of reversed numbers: for the word alone, and for the most groups of digits around it.
+    endings: Vec<String>,
+}
+
+impl Part {
+    /// Whether a word of a text matches the whole part, though it is not in the phrase.
+    fn has_alternative(&self, word: &Word) -> bool {
+        self.spellings.iter().any(|other| other.text == word.text)
+            || self.endings.iter().any(|prefix| word.text.starts_with(prefix.as_str()))
+    }
 }
 
 impl ParsedQuery {
@@ -58,7 +68,15 @@ impl ParsedQuery {
             let length = if is_quoted { words.len().max(1) } else { 1 };
             for (start, phrase) in words.chunks(length).enumerate() {
                 let covering = others.iter().filter(|it| it.parts.start <= start && start + length <= it.parts.end);
-                parts.push(Part { phrase: phrase.to_vec(), spellings: covering.map(|it| it.word.clone()).collect() });
+                let mut endings = Vec::new();
+                if !is_quoted {
+                    let grouped = covering.clone().filter(|it| it.parts.len() > 1);
+                    let prefixes = grouped.filter_map(|it| ending_prefix(&words[it.parts.clone()]));
+                    endings.extend(prefixes.max_by_key(String::len));
+                    endings.extend(ending_prefix(phrase));
+                }
+                let spellings = covering.map(|it| it.word.clone()).collect();
+                parts.push(Part { phrase: phrase.to_vec(), spellings, endings });
             }
             is_quoted = !is_quoted;
         }
@@ -77,13 +95,14 @@ impl ParsedQuery {
     /// Whether the words of a text include those of every part, in any order.
     pub(crate) fn has_words_in(&self, words: &[Word]) -> bool {
         let is_known = |word: &Word| words.iter().any(|known| known.text == word.text);
-        self.parts.iter().all(|part| part.spellings.iter().any(is_known) || part.phrase.iter().all(is_known))
+        self.parts
+            .iter()
+            .all(|part| part.phrase.iter().all(is_known) || words.iter().any(|word| part.has_alternative(word)))
     }
 
-    /// All words of the search text.
-    pub fn words(&self) -> BTreeSet<&str> {
-        let words = self.parts.iter().flat_map(|part| part.phrase.iter().chain(&part.spellings));
-        words.map(|word| word.text.as_str()).collect()
+    /// Whether a word of a text matches any word of the search text.
+    pub(crate) fn matches_word(&self, word: &Word) -> bool {
+        self.parts.iter().any(|part| part.phrase.iter().any(|own| own.text == word.text) || part.has_alternative(word))
     }
 }
 
@@ -111,11 +130,18 @@ pub fn query(fields: &Fields, site: SiteId, wanted: Option<&ParsedQuery>) -> Box
 
 fn part_query(part: &Part, term: &dyn Fn(&str) -> Term) -> Box<dyn Query> {
     let exact = phrase_query(&part.phrase, term);
-    if part.spellings.is_empty() {
+    if part.spellings.is_empty() && part.endings.is_empty() {
         return exact;
     }
     let others = part.spellings.iter().map(|word| phrase_query(std::slice::from_ref(word), term));
-    any_of(others.chain([exact]).collect())
+    let endings = part.endings.iter().map(|prefix| ending_query(prefix, term));
+    any_of(others.chain(endings).chain([exact]).collect())
+}
+
+/// Matches the reversed numbers of one site that begin with `prefix`.
+fn ending_query(prefix: &str, term: &dyn Fn(&str) -> Term) -> Box<dyn Query> {
+    // The tilde sorts after every digit.
+    Box::new(RangeQuery::new(Bound::Included(term(prefix)), Bound::Excluded(term(&format!("{prefix}~")))))
 }
 
 fn any_of(parts: Vec<Box<dyn Query>>) -> Box<dyn Query> {

@@ -11,7 +11,7 @@ use tantivy::schema::{FAST, Field, INDEXED, IndexRecordOption, Schema, TextField
 use tantivy::{TantivyDocument, Term};
 
 /// Increase this when words are split differently or fields change: indexes with another number are rebuilt.
-pub const FORMAT_VERSION: u32 = 3;
+pub const FORMAT_VERSION: u32 = 4;
 
 /// The number of bits of an order key that come from the session ID.
 const ORDER_SESSION_BITS: u32 = 20;

@@ -66,9 +66,8 @@ fn found(text: &str, headers: &str, parsed: &ParsedQuery) -> Option<Vec<(usize, 
         return None;
     }
     all.truncate(own_len);
-    let words = parsed.words();
     let mut ranges: Vec<(usize, usize)> =
-        all.into_iter().filter(|word| words.contains(word.text.as_str())).map(|word| (word.from, word.to)).collect();
+        all.into_iter().filter(|word| parsed.matches_word(word)).map(|word| (word.from, word.to)).collect();
     ranges.sort_unstable();
     let mut merged: Vec<(usize, usize)> = Vec::new();
     for (from, to) in ranges {
@@ -108,6 +107,7 @@ mod tests {
         );
         assert_eq!(snippet_for("申请退款", "\"申请退款\""), [part("申请退款", true)], "adjacent matches merge");
         assert_eq!(snippet_for("<b>退款</b>", "退款"), [part("<b>", false), part("退款", true), part("</b>", false)]);
+        assert_eq!(snippet_for("call 13800138000", "8000"), [part("call ", false), part("13800138000", true)]);
         assert_eq!(snippet_for("whatever", ""), [part("whatever", false)]);
     }
 

@@ -139,6 +139,31 @@ fn identifiers_are_found_however_they_are_typed() {
 }
 
 #[test]
+fn numbers_are_found_by_their_last_digits() {
+    let cases = [
+        ("电话13800138000", &["8000", "38000", "0013 8000", "００１３８０００", "电话 8000"][..]),
+        ("call +44 20 7946 0148 today", &["0148", "60148", "946 0148", "460148"]),
+        ("order SO-20481, 3 boxes", &["20481", "0481", "SO20481"]),
+        ("order SO30592", &["30592", "0592", "SO-30592"]),
+        ("parcel RR123456785GB", &["6785", "3456785"]),
+        ("parcel 9400111899223197428490", &["8490", "899223197428490"]),
+    ];
+    let dir = tempfile::tempdir().unwrap();
+    let mut all: Vec<_> = (1..).zip(cases).map(|(seq, (text, _))| message(SITE, 1, seq, text)).collect();
+    all.push(message(OTHER, 2, 9, "13900138000"));
+    let (index, _writer) = index_of(dir.path(), &all);
+    for (seq, (text, typed)) in (1_u64..).zip(cases) {
+        for typed in typed {
+            assert_eq!(found(&index, SITE, typed), [seq], "{typed}");
+            assert!(crate::snippet::snippet(text, ParsedQuery::read(typed).unwrap().as_ref()).is_some(), "{typed}");
+        }
+    }
+    for other in ["490", "1380", "48000", "08000", "\"8000\""] {
+        assert_eq!(found(&index, SITE, other), [0; 0], "{other}");
+    }
+}
+
+#[test]
 fn search_filters_by_author_and_time() {
     let dir = tempfile::tempdir().unwrap();
     let all: Vec<IndexedMessage<'_>> = [SaidBy::Visitor, SaidBy::Agent, SaidBy::System, SaidBy::Note]

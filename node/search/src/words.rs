@@ -19,6 +19,12 @@ const GAP_CHARS_MAX: usize = 2;
 const CODE_LETTERS_MAX: usize = 3;
 /// The fewest digits that are found without the zeros or letters around them, as in `000731` or `ORD731`.
 const NUMBER_DIGITS_MIN: usize = 3;
+/// The fewest digits that are found as the ending of a longer number.
+const ENDING_DIGITS_MIN: usize = 4;
+/// The most digits that are found as the ending of a longer number.
+const ENDING_DIGITS_MAX: usize = 24;
+/// Precedes the digits of a reversed number. No other word begins with it.
+const REVERSED_MARK: char = '<';
 
 /// The dictionary for Chinese. It takes some tens of megabytes and is loaded with the first Chinese text.
 static DICTIONARY: LazyLock<Jieba> = LazyLock::new(Jieba::new);
@@ -95,8 +101,8 @@ fn runs(text: &str) -> Vec<Run> {
 }
 
 /// All words by which a text can be found, in the order of their positions. For scripts without spaces these are every
-/// character, and every dictionary word wherever it begins. For other scripts they are the words, and the other
-/// spellings of identifiers.
+/// character, and every dictionary word wherever it begins. For other scripts they are the words, the other
+/// spellings of identifiers, and the reversed numbers.
 pub fn words_of_text(text: &str) -> Vec<Word> {
     let mut all = words(text, |run, from, at, out| {
         let single = run.char_indices().enumerate().map(|(nth, (byte, c))| Word {
@@ -123,6 +129,7 @@ pub fn words_of_text(text: &str) -> Vec<Word> {
         let inner = numbers.filter(|number| (NUMBER_DIGITS_MIN..word.text.len()).contains(&number.len()));
         others.extend(inner.map(|number| Word { text: number.to_owned(), ..*word }));
     }
+    others.extend(reversed_numbers(text, &all));
     all.extend(others);
     // The index accepts the positions of a word only in ascending order.
     all.sort_by_key(|word| word.at);
@@ -131,6 +138,41 @@ pub fn words_of_text(text: &str) -> Vec<Word> {
 
 fn has_digit(word: &Word) -> bool {
     word.text.bytes().any(|byte| byte.is_ascii_digit())
+}
+
+/// Each number with its digits reversed, so that one word finds it by an ending of any length. A group of digits
+/// continues the groups before it, and any group may be a number's last.
+fn reversed_numbers(text: &str, words: &[Word]) -> Vec<Word> {
+    let mut all = Vec::new();
+    let mut digits = String::new();
+    for (nth, word) in words.iter().enumerate().filter(|(_, word)| has_digit(word)) {
+        let previous = words[..nth].last();
+        if !previous.is_some_and(|previous| has_digit(previous) && is_linked(text, previous, word)) {
+            digits.clear();
+        }
+        for (at, group) in word.text.split(|c: char| !c.is_ascii_digit()).enumerate() {
+            if at > 0 {
+                digits.clear();
+            }
+            digits.push_str(group);
+            if !group.is_empty() && digits.len() > ENDING_DIGITS_MIN {
+                all.push(Word { text: reversed(&digits), ..*word });
+            }
+        }
+    }
+    all
+}
+
+fn reversed(digits: &str) -> String {
+    std::iter::once(REVERSED_MARK).chain(digits.chars().rev().take(ENDING_DIGITS_MAX)).collect()
+}
+
+/// The prefix of the reversed numbers that end with these words, if they can be a number's ending.
+pub fn ending_prefix(words: &[Word]) -> Option<String> {
+    let digits: String = words.iter().map(|word| word.text.as_str()).collect();
+    let is_ending = (ENDING_DIGITS_MIN..=ENDING_DIGITS_MAX).contains(&digits.len())
+        && digits.bytes().all(|byte| byte.is_ascii_digit());
+    is_ending.then(|| reversed(&digits))
 }
 
 /// The other spellings of the identifiers among a text's words: without separators, leading zeros or a country code.
@@ -358,10 +400,17 @@ mod tests {
         let found = |text: &str| texts(words_of_text(text));
         assert_eq!(
             found("call 170-123 45 today"),
-            ["call", "170", "170123", "17012345", "123", "12345", "45", "today"]
+            ["call", "170", "170123", "17012345", "123", "12345", "<321071", "45", "<54321071", "today"]
         );
         assert_eq!(found("5 boxes, 6 bags"), ["5", "box", "6", "bag"]);
         assert_eq!(found("订单12号34"), ["订", "订单", "单", "12", "号", "34"]);
+    }
+
+    #[test]
+    fn a_number_of_any_length_adds_one_short_word_for_its_endings() {
+        let number = "1234567890".repeat(5);
+        assert_eq!(texts(words_of_text(&number)), [number.as_str(), "<098765432109876543210987"]);
+        assert_eq!(texts(words_of_text("2024")), ["2024"]);
     }
 
     #[test]
