@@ -89,7 +89,7 @@ features! {
     ParticipantEmails = 7,
     /// Until an invited agent has joined, someone with the same role can create their link or lower their role.
     PeerInvitations = 7,
-    /// An API key records its creator, and is revoked when they are removed.
+    /// An API key records its creator, and is revoked when they are removed, suspended or demoted below admin.
     KeyCreators = 7,
     /// Spam and merged conversations are not counted as opened, and agents get the messages that waited for them.
     ReportCorrections = 7,

@@ -6,6 +6,7 @@ import { setTranslator } from '../ui/translator.ts'
 import { Automations } from './automation/automations.tsx'
 import { Audit } from './data/audit.tsx'
 import { PersonMenu } from './people/person-menu.tsx'
+import { PersonSheet } from './people/person-sheet.tsx'
 import { Canned } from './replies/canned.tsx'
 import { HoursSheet } from './routing/hours-sheet.tsx'
 import { loadAdminTranslator } from './words.ts'
@@ -15,17 +16,25 @@ const resources: Record<string, unknown> = {
   'agents?include_removed=true': { agents: [{ agent: 'a2', name: 'ada', role: 'admin' }] },
   desk: { teams: [], seats: [], rules: {} },
 }
-const site = { role: 'owner', confirm: vi.fn(), write: vi.fn() }
+const site = { role: 'owner', confirm: vi.fn(), write: vi.fn(), api: { write: vi.fn() }, refresh: vi.fn() }
 const act = (work: () => Promise<unknown>) => work()
 
-vi.mock('preact/hooks', () => ({ useState: (first: unknown) => [typeof first === 'function' ? first() : first] }))
+/** What the user has changed in a form. */
+let edits: object | undefined
+
+vi.mock('preact/hooks', () => ({
+  useState: (first: object) => [edits ? { ...first, ...edits } : typeof first === 'function' ? first() : first],
+}))
 vi.mock('./site/use-site.ts', () => ({
   useSite: () => site,
   useAction: () => ({ act, problem: null }),
   useResource: (path: string) => ({ value: resources[path] ?? null }),
 }))
 beforeAll(async () => setTranslator(await loadAdminTranslator('en')))
-beforeEach(() => void vi.resetAllMocks())
+beforeEach(() => {
+  vi.resetAllMocks()
+  edits = undefined
+})
 
 interface Props {
   children?: ComponentChildren
@@ -84,11 +93,25 @@ it.each([false, true])('business hours are removed only after a confirmation: %s
 })
 
 it.each([
-  ['Remove', 'will stop working: crm, shop'],
+  ['Remove', 'will stop working permanently: crm, shop'],
+  ['Suspend', 'will stop working permanently: crm, shop'],
   ['Reset second factors', 'password link'],
 ])('%s warns of what else stops working', (action, warning) => {
   const person = { agent: 'a2', name: 'ada', role: 'admin' }
   const props: object = { person, act, hasFactor: true, keys: ['crm', 'shop'] }
   labeled(PersonMenu(props as Parameters<typeof PersonMenu>[0]), action)?.onPick()
   expect(site.confirm.mock.lastCall?.[0].text).toContain(warning)
+})
+
+it.each([
+  ['supervisor', ['crm', 'shop'], true],
+  ['supervisor', [], false],
+  ['owner', ['crm', 'shop'], false],
+])('making an admin a %s asks first if it revokes the keys %j', async (role, keys, isAsked) => {
+  edits = { role }
+  const props: object = { person: { agent: 'a2', name: 'ada', role: 'admin' }, desk: resources.desk, keys }
+  await PersonSheet(props as Parameters<typeof PersonSheet>[0]).props.save()
+  const texts = site.confirm.mock.calls.map(([{ text }]) => text)
+  expect(texts).toEqual(isAsked ? [expect.stringContaining('will stop working permanently: crm, shop')] : [])
+  expect(site.api.write.mock.calls).toEqual(isAsked ? [] : [['PUT', 'agents/a2/role', { role }]])
 })

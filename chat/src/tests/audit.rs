@@ -258,7 +258,8 @@ fn erasing_values_keeps_every_entry_and_a_chain_that_verifies() {
     world.apply(Command::SetShardVersion { version: 7 });
     let done = |site, id| {
         let target = r#"/v1/teams/t2 {"name":["Sales {EU}","Shop"]}"#.to_owned();
-        audit(site, AuditAction { target, ..act(id, AuditPhase::Done { begun: 1, status: 200 }) })
+        let route = "/v1/teams/{team}".to_owned();
+        audit(site, AuditAction { route, target, ..act(id, AuditPhase::Done { begun: 1, status: 200 }) })
     };
     for site in [SITE, OPERATORS] {
         world.apply(begun(site, 1));
@@ -289,11 +290,30 @@ fn erasing_values_keeps_every_entry_and_a_chain_that_verifies() {
     world.checkpoint_and_evict();
     let all = world.shard.audit(&world.rows, SITE, 0, usize::MAX, usize::MAX).unwrap();
     check(&all, "site1", all.cut, 0);
-    assert_eq!((all.lines.len() as u64, all.lines[0].clone()), (head + 1, old.lines[0].clone()));
-    assert!(all.lines[1..head as usize].iter().all(|line| line.entry.act.target == "/v1/teams/t2"));
-    let kept = AuditAction { target: "/v1/teams/t2".into(), ..old.lines[1].entry.act.clone() };
+    assert_eq!(all.lines.len() as u64, head + 1);
+    assert_eq!(all.lines[0].entry.act.target, "/admin/v1/settings/***");
+    assert!(all.lines[1..head as usize].iter().all(|line| line.entry.act.target == "/v1/teams/***"));
+    let kept = AuditAction { target: "/v1/teams/***".into(), body: None, ..old.lines[1].entry.act.clone() };
     assert_eq!(all.lines[1].entry.act, kept);
     assert_eq!(page(&world, OPERATORS, 0), other_chain);
+}
+
+#[test]
+fn erased_entries_keep_nothing_that_a_team_typed() {
+    for phase in [AuditPhase::Begun, AuditPhase::Done { begun: 1, status: 200 }, AuditPhase::Refused { status: 403 }] {
+        let mut entry = AuditAction {
+            who: "key:crm".into(),
+            route: "/v1/bots/{name}/test".into(),
+            target: "/v1/bots/Sales/test?q=refund".into(),
+            ..act(1, phase)
+        };
+        entry.remove_values();
+        assert_eq!((entry.who.as_str(), entry.target.as_str(), entry.body), ("key:***", "/v1/bots/***/test", None));
+    }
+    let review = AuditAction::erasure_review(1, "n1".into(), "review customer 4f1c".into());
+    let mut erased = review.clone();
+    erased.remove_values();
+    assert_eq!(erased, review);
 }
 
 #[test]

@@ -39,6 +39,7 @@ impl MetaState {
     pub(super) fn set_agent_role(&mut self, agent: AgentId, role: AgentRole) -> MetaReply {
         let Some(row) = self.agents.get_mut(&agent) else { return refused("no such agent") };
         row.role = role;
+        self.revoke_orphaned_api_keys(agent);
         self.dirty.insert(agent_key(agent));
         MetaReply::Done
     }

@@ -191,11 +191,11 @@ impl MetaState {
                 row.password = String::new();
                 self.retire_sign_in(agent);
                 self.remove_devices_of(agent);
-                self.revoke_api_keys_of(agent);
             }
             AccountChange::EndLogins => account.generation += 1,
             AccountChange::Link { link, until_ms } => account.link = Some((link, until_ms)),
         }
+        self.revoke_orphaned_api_keys(agent);
         self.dirty.insert(agent_key(agent));
         self.changed(Kind::Account, &agent.0.to_be_bytes());
     }

@@ -73,21 +73,42 @@ fn owner_manages_another_owner_only_while_they_are_invited() {
     }
 }
 
+fn create_key(state: &mut MetaState, key: u8, agent: AgentId) -> MetaReply {
+    let name = format!("key{key}");
+    let scopes = vec![format!("-by:{agent}")];
+    state.apply(1, MetaCommand::CreateApiKey { key: [key; 32], site: SITE, name, scopes, expires_ms: None })
+}
+
 #[test]
-fn removing_an_agent_revokes_only_their_api_keys() {
+fn api_keys_are_revoked_when_their_creator_loses_admin_access() {
+    for (account_change, is_kept) in [
+        (AccountChange::Removed, false),
+        (AccountChange::Suspended(true), false),
+        (AccountChange::Role(AgentRole::Supervisor), false),
+        (AccountChange::Role(AgentRole::Admin), true),
+        (AccountChange::EndLogins, true),
+    ] {
+        let mut state = cluster_at(7);
+        let ada = add(&mut state, "ada", AgentRole::Owner);
+        let bea = add(&mut state, "bea", AgentRole::Admin);
+        assert_eq!(create_key(&mut state, 1, ada), MetaReply::Done);
+        assert_eq!(create_key(&mut state, 2, bea), MetaReply::Done);
+        assert!(change(&mut state, ada, ChangedBy::Operator, account_change));
+        assert_eq!(state.api_key(&[1; 32]).is_some(), is_kept);
+        assert!(state.api_key(&[2; 32]).is_some());
+        assert_eq!(create_key(&mut state, 3, ada) == MetaReply::Done, is_kept, "a request that was under way");
+    }
+}
+
+#[test]
+fn demotion_by_an_operator_revokes_api_keys_for_good() {
     let mut state = cluster_at(7);
-    let ada = add(&mut state, "ada", AgentRole::Admin);
-    let bea = add(&mut state, "bea", AgentRole::Admin);
-    let create = |state: &mut MetaState, key: u8, agent: AgentId| {
-        let name = format!("key{key}");
-        let scopes = vec![format!("-by:{agent}")];
-        state.apply(1, MetaCommand::CreateApiKey { key: [key; 32], site: SITE, name, scopes, expires_ms: None })
-    };
-    assert_eq!(create(&mut state, 1, ada), MetaReply::Done);
-    assert_eq!(create(&mut state, 2, bea), MetaReply::Done);
-    assert!(change(&mut state, ada, ChangedBy::Operator, AccountChange::Removed));
-    assert!(state.api_key(&[1; 32]).is_none() && state.api_key(&[2; 32]).is_some());
-    assert!(matches!(create(&mut state, 3, ada), MetaReply::Refused { .. }), "a request that was under way");
+    let agent = add(&mut state, "ada", AgentRole::Admin);
+    assert_eq!(create_key(&mut state, 1, agent), MetaReply::Done);
+    for role in [AgentRole::Agent, AgentRole::Admin] {
+        assert_eq!(state.apply(2, MetaCommand::SetAgentRole { agent, role }), MetaReply::Done);
+        assert!(state.api_key(&[1; 32]).is_none());
+    }
 }
 
 #[test]

@@ -1,11 +1,11 @@
 //! The rules for the keys with which other systems use a site's API.
-//! Invariant: a key never moves to another site.
+//! Invariant: a key never moves to another site, and exists only while its creator could create it.
 
 use super::kinds::Kind;
 use super::rows::ApiKeyRow;
 use super::state::{MetaState, is_valid_name, refused};
 use proto::ids::{AgentId, SiteId};
-use proto::log::command::TokenHash;
+use proto::log::command::{AgentRole, TokenHash};
 use proto::peer::MetaReply;
 
 /// Maximum number of keys per site.
@@ -47,7 +47,7 @@ impl MetaState {
         if !self.sites.contains_key(&row.site) {
             return refused("no such site");
         }
-        if row.creator().is_some_and(|agent| self.is_removed(agent)) {
+        if row.creator().is_some_and(|agent| !self.can_have_api_keys(agent)) {
             return refused("you no longer have access");
         }
         let site_keys = || self.api_keys.values().filter(|known| known.site == row.site);
@@ -71,8 +71,17 @@ impl MetaState {
         MetaReply::Done
     }
 
-    /// Revokes the keys that an agent created, because the agent may have kept a copy.
-    pub(super) fn revoke_api_keys_of(&mut self, agent: AgentId) {
+    /// Unlike `active_agent`, this ignores whether the site is closed: its keys work again when it reopens.
+    fn can_have_api_keys(&self, agent: AgentId) -> bool {
+        let is_disabled = self.accounts.get(&agent).is_some_and(|account| account.suspended || account.removed);
+        !is_disabled && self.agents.get(&agent).is_some_and(|row| row.role >= AgentRole::Admin)
+    }
+
+    /// Revokes an agent's keys if the agent could no longer create them, because they may have kept a copy.
+    pub(super) fn revoke_orphaned_api_keys(&mut self, agent: AgentId) {
+        if self.can_have_api_keys(agent) {
+            return;
+        }
         let created = self.api_keys.iter().filter(|(_, row)| row.creator() == Some(agent));
         let keys: Vec<TokenHash> = created.map(|(key, _)| *key).collect();
         for key in &keys {

@@ -120,11 +120,12 @@ pub(crate) mod tests {
         let mut state = MetaState::default();
         let logged = r#"/v1/canned/hi {"text":[null,"Hi"]}"#;
         for site in [SITE, SiteId(2)] {
-            state.queue_audit(1, site, AuditAction { target: logged.into(), ..entry(7, DONE) });
+            let route = "/v1/canned/{name}".to_owned();
+            state.queue_audit(1, site, AuditAction { route, target: logged.into(), ..entry(7, DONE) });
         }
         state.erase_queued_audit_values(SITE);
         let targets = [SITE, SiteId(2)].map(|site| state.queued_audit(site).next().unwrap().act.target.as_str());
-        assert_eq!(targets, ["/v1/canned/hi", logged]);
+        assert_eq!(targets, ["/v1/canned/***", logged]);
     }
 
     #[test]

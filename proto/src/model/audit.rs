@@ -21,6 +21,12 @@ pub fn has_customer_data(phase: &str, route: &str, target: &str) -> bool {
     has_recipient || (phase == "refused" && target.contains('?'))
 }
 
+/// A route's pattern with `***` in place of each parameter.
+pub fn masked_route(route: &str) -> String {
+    let segments: Vec<&str> = route.split('/').map(|part| if part.starts_with('{') { "***" } else { part }).collect();
+    segments.join("/")
+}
+
 /// The stage of an act that an entry records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub enum AuditPhase {
@@ -84,11 +90,16 @@ pub struct AuditAction {
 }
 
 impl AuditAction {
-    /// Removes the changed fields from the target. A request's path has no space.
+    /// Removes everything that a team typed: the parameters in the path, the query, the changed fields, an API key's
+    /// name, and the body's hash, which could confirm a guess. An entry that is not about a request has only IDs.
     pub fn remove_values(&mut self) {
-        if let (AuditPhase::Done { .. }, Some(end)) = (self.phase, self.target.find(" {")) {
-            self.target.truncate(end);
+        if self.route.starts_with('/') {
+            self.target = masked_route(&self.route);
         }
+        if self.who.starts_with("key:") {
+            self.who = "key:***".into();
+        }
+        self.body = None;
     }
 
     /// Asks an admin to review an erasure. `target` says what to check.

@@ -167,6 +167,7 @@ export function People() {
           person={opened.person}
           desk={desk}
           address={emails.get(opened.person.agent)}
+          keys={keysOf(opened.person)}
           onClose={() => open(null)}
         />
       )}

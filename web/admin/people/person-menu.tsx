@@ -9,7 +9,7 @@ import { useWords } from '../words.ts'
 import { emailLink, type LinkHandlers } from './emails.ts'
 import { nameOf } from './people.tsx'
 import { canManage, rankOf } from './people-data.ts'
-import { useAuthWords } from './words.ts'
+import { useAuthWords, withRevokedKeys } from './words.ts'
 
 interface Props extends LinkHandlers {
   person: AgentView
@@ -39,13 +39,14 @@ export function PersonMenu({ person, act, canEmail, hasFactor, keys, onLink, onS
   const confirmAndRun = async (title: string, text: string, confirmLabel: string, work: () => Promise<unknown>) => {
     if (await site.confirm({ title, text, confirmLabel, cancelLabel: t('cancel') })) await act(work)
   }
-  const suspend = () =>
-    confirmAndRun(t('teammate.suspend_confirm', { name }), t('teammate.suspend_warning'), t('teammate.suspend'), () =>
-      site.write('PUT', `${path}/suspended`, { suspended: true }, { changes: ['agents', 'desk'] }),
+  const suspend = () => {
+    const text = withRevokedKeys(tAuth, t('teammate.suspend_warning'), name, keys)
+    return confirmAndRun(t('teammate.suspend_confirm', { name }), text, t('teammate.suspend'), () =>
+      site.write('PUT', `${path}/suspended`, { suspended: true }, { changes: ['agents', 'desk', 'keys'] }),
     )
+  }
   const remove = () => {
-    const warning = t('teammate.remove_warning')
-    const text = keys.length > 0 ? tAuth('teammate.remove_keys', { warning, keys: keys.join(', ') }) : warning
+    const text = withRevokedKeys(tAuth, t('teammate.remove_warning'), name, keys)
     return confirmAndRun(t('confirm.remove', { name }), text, t('action.remove'), () =>
       site.write('DELETE', path, undefined, { changes: ['agents', 'desk', 'keys'] }),
     )

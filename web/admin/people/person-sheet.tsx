@@ -7,19 +7,23 @@ import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { ChannelLimits } from './channel-limits.tsx'
 import { nameOf } from './people.tsx'
-import { canManage, type Desk, parseList, seatBody, seatOf } from './people-data.ts'
+import { canManage, type Desk, parseList, rankOf, seatBody, seatOf } from './people-data.ts'
 import { SeatFields } from './seat-fields.tsx'
+import { useAuthWords, withRevokedKeys } from './words.ts'
 
 interface Props {
   person: AgentView
   desk: Desk
   address: { email: string | null; can_reset: boolean; sso_only: boolean } | undefined
+  /** The names of the API keys that the teammate created. */
+  keys: readonly string[]
   onClose: () => void
 }
 
 /** Edits a teammate's display name, email address, role and seat. */
-export function PersonSheet({ person, desk, address, onClose }: Props) {
+export function PersonSheet({ person, desk, address, keys, onClose }: Props) {
   const t = useWords()
+  const tAuth = useAuthWords()
   const site = useSite()
   const seat = seatOf(desk, person.agent)
   const initial = {
@@ -38,17 +42,20 @@ export function PersonSheet({ person, desk, address, onClose }: Props) {
   const isEmailEditable = canManage(site, person)
   const isResetOff = isEmailEditable && Boolean(address?.email) && !address?.can_reset && !address?.sso_only
   const save = async () => {
+    const name = nameOf(person)
+    const revoked = rankOf(draft.role) < rankOf('admin') ? keys : []
+    const warning = isMe ? t('teammate.own_role_warning') : tAuth('teammate.role_warning')
     const question = {
-      title: t('teammate.own_role_confirm'),
-      text: t('teammate.own_role_warning'),
+      title: isMe ? t('teammate.own_role_confirm') : tAuth('teammate.role_confirm', { name }),
+      text: withRevokedKeys(tAuth, warning, name, revoked),
       confirmLabel: t('action.save'),
       cancelLabel: t('cancel'),
     }
-    if (isMe && hasChanged('role') && !(await site.confirm(question))) return false
+    if (hasChanged('role') && (isMe || revoked.length > 0) && !(await site.confirm(question))) return false
     const path = `agents/${person.agent}`
     // The new role may not have access to this page.
     const mustReload = isMe && hasChanged('role')
-    await allOrNothing(site, mustReload ? [] : ['agents', 'desk', 'agent-emails'], async undo => {
+    await allOrNothing(site, mustReload ? [] : ['agents', 'desk', 'agent-emails', 'keys'], async undo => {
       const put = async (target: string, body: unknown, before: unknown) => {
         await site.api.write('PUT', target, body)
         undo('PUT', target, before)

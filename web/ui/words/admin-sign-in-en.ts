@@ -2,7 +2,9 @@
 import type { Word } from '../words.ts'
 
 export const adminSignInEn = {
-  'teammate.remove_keys': '{warning} The API keys that they created will stop working: {keys}.',
+  'teammate.revoke_keys': '{warning} The API keys that {name} created will stop working permanently: {keys}.',
+  'teammate.role_confirm': 'Change the role of {name}?',
+  'teammate.role_warning': 'Only admins and owners can have API keys.',
   'teammate.has_factor': '2FA',
   'teammate.has_sso': 'SSO',
   'teammate.reset_factors': 'Reset second factors',

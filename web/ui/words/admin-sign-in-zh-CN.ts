@@ -2,7 +2,9 @@ import type { Word } from '../words.ts'
 import type { adminSignInEn } from './admin-sign-in-en.ts'
 
 export const adminSignInZhCN: Readonly<Record<keyof typeof adminSignInEn, Word>> = {
-  'teammate.remove_keys': '{warning}。其创建的 API 密钥将失效：{keys}',
+  'teammate.revoke_keys': '{warning}。{name}创建的 API 密钥将永久失效：{keys}',
+  'teammate.role_confirm': '确定更改{name}的角色吗？',
+  'teammate.role_warning': '只有管理员和所有者可以持有 API 密钥',
   'teammate.has_factor': '两步验证',
   'teammate.has_sso': '单点登录',
   'teammate.reset_factors': '重置两步验证',

@@ -207,10 +207,12 @@ async fn check_refusals(fixture: &Fixture) -> anyhow::Result<()> {
         let refused = call(addr, token, "PUT", "/v1/teams/t9999", Some(&body)).await?;
         ensure!(refused.status == status, "{}", refused.text());
     }
-    for (site, status, who) in [(Some(SITE), 403, "agent:"), (None, 401, "unknown")] {
+    for (site, status, who, target) in
+        [(Some(SITE), 403, "agent:", "/v1/teams/t9999"), (None, 401, "unknown", "/v1/teams/***")]
+    {
         let refusal = wait::until("the refusal is logged", TIMEOUT, async || {
             let chain = fixture.chain(1, site).await.ok()?;
-            let is_match = |entry: &EntryView| entry.target == "/v1/teams/t9999";
+            let is_match = |entry: &EntryView| entry.target == target;
             chain.into_iter().find(|entry| is_match(entry))
         });
         let refusal = refusal.await?;

@@ -123,16 +123,18 @@ async fn log_has_the_teams_texts_and_no_customers_data(cluster: &Cluster, admin:
     let log = call_ok(cluster, admin, "GET", "/v1/audit?limit=200", None).await?;
     let entries = log["entries"].as_array().context("no entries")?;
     let targets: String = entries.iter().filter_map(|entry| entry["target"].as_str()).collect();
+    let mut blocklist = entries.iter().filter(|entry| entry["route"] == "/v1/blocklist/{name}");
+    ensure!(blocklist.all(|entry| entry["body_sha256"] == ""), "{log}");
     for part in [
         r#""text":["Hello","Good day"]"#,
         r#""actions.1.say":[null,"Bye"]"#,
         r#""name":[null,"Adam"]"#,
-        r#""word":["casino",null]"#,
+        r#""word":[]"#,
         r#""network":[]"#,
     ] {
         ensure!(targets.contains(part), "{part}: {targets}");
     }
-    ensure!(!["Private", "192.0.2.7", "Mia", "mia@"].iter().any(|part| targets.contains(part)), "{targets}");
+    ensure!(!["Private", "casino", "192.0.2.7", "Mia", "mia@"].iter().any(|part| targets.contains(part)), "{targets}");
     Ok(())
 }
 

@@ -364,7 +364,7 @@ async fn restore_repeats_sign_outs_blocks_and_a_site_erasure() -> anyhow::Result
     let (_, new_owner) = add_account(&new, "shop", "nina", "owner").await?;
     ensure!(!call_ok(&new, &new_owner, "GET", "/v1/canned", None).await?.to_string().contains("shop-text"));
     let log = call_ok(&new, &new_owner, "GET", "/v1/audit", None).await?.to_string();
-    ensure!(log.contains("/v1/canned/hi") && !log.contains("shop-text"), "{log}");
+    ensure!(log.contains("/v1/canned/***") && !log.contains("/v1/canned/hi") && !log.contains("shop-text"), "{log}");
     new.command(&["audit", "verify", "--site", "shop"], "").await?;
 
     // The backup has no push key, so the console gets a new one and subscribes again.

@@ -103,7 +103,8 @@ pub struct KeyView {
     pub scopes: Vec<String>,
     /// When the key was created, in milliseconds since 1970.
     pub created_ms: u64,
-    /// The agent who created the key. Removing them revokes it. Null for a key from release 0.5.0 or earlier.
+    /// The agent who created the key. It is revoked if they are removed, suspended or demoted below admin. Null for a
+    /// key from release 0.5.0 or earlier.
     #[schema(value_type = Option<String>, example = "a17")]
     pub created_by: Option<AgentId>,
     pub expires_ms: Option<u64>,

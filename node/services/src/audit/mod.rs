@@ -26,7 +26,7 @@ use node_base::util::client_address;
 use node_sockets::calls::quorum::no_majority;
 use proto::ids::SiteId;
 use proto::log::command::{Target, TokenHash};
-use proto::model::audit::{AuditAction, AuditPhase, OPERATORS};
+use proto::model::audit::{AuditAction, AuditPhase, OPERATORS, masked_route};
 use proto::version::Feature;
 use sha2::{Digest, Sha256};
 use std::net::IpAddr;
@@ -42,6 +42,8 @@ const RESULT_RETRY_INTERVAL: Duration = Duration::from_millis(200);
 /// The maximum number of results and refusals waiting to be written on one node. Each chain has a share of at most
 /// half. Further ones are not logged.
 const WAITING_MAX: usize = 512;
+/// The name and the body of a blocklist entry can be a visitor's name or address, so neither is logged.
+const BLOCKLIST_ROUTE: &str = "/v1/blocklist/{name}";
 
 /// The state that a node needs to write the audit log.
 pub struct Audit {
@@ -98,19 +100,21 @@ fn bounded(target: &str) -> String {
     format!("{}{hash}", &target[..end])
 }
 
-/// The name of a blocklist entry is a visitor's address, or says who they are, so it is not logged.
-fn target_of<A>(route: &Route<A>, path: &str) -> String {
-    if route.path == "/v1/blocklist/{name}" {
-        "/v1/blocklist/***".to_owned()
+/// The path of a request, as `chain` logs it. Erasing a site does not change the operators' chain, so that gets no
+/// names from requests to the site API.
+fn target_of(chain: SiteId, route: &str, path: &str) -> String {
+    if route == BLOCKLIST_ROUTE || (chain == OPERATORS && route.starts_with("/v1/")) {
+        masked_route(route)
     } else {
         bounded(&without_customer_addresses(path))
     }
 }
 
-/// Masks email addresses in the path and query of a request about a customer, because an erasure cannot change the log.
+/// Masks email addresses in a path and query, because erasing a customer cannot change the log. Usernames and the names
+/// of credentials are kept.
 fn without_customer_addresses(target: &str) -> String {
     const DELIMITERS: [char; 4] = ['/', '?', '&', '='];
-    if !["/v1/customers", "/v1/visitors", "/v1/conversations"].iter().any(|prefix| target.starts_with(*prefix)) {
+    if ["/agents/", "/seats/", "/keys/", "/api-tokens/"].iter().any(|part| target.contains(*part)) {
         return target.to_owned();
     }
     let mut result = String::new();
@@ -137,7 +141,7 @@ fn build_entry<A>(
         node: app.cluster.me.to_string(),
         method: route.method.name().to_owned(),
         route: route.path.to_owned(),
-        target: target_of(route, request.uri().path_and_query().map_or("", |path| path.as_str())),
+        target: target_of(actor.chain, route.path, request.uri().path_and_query().map_or("", |path| path.as_str())),
         body: None,
     })
 }
@@ -216,8 +220,9 @@ async fn begin<A>(
     // An import or a model is too large to read twice. Its handler reads it under its own limit.
     if !(route.has_file && route.is_idempotent) {
         let Ok(body) = request.extract::<Bytes>().await else { return Err(too_large()) };
-        // A body with a password is not hashed, because readers of the log could use the hash to test guesses.
-        act.body = (!body.is_empty() && !route.has_password).then(|| Sha256::digest(&body).into());
+        // Readers of the log could use the hash to test guesses of a password or a blocked address.
+        let is_private = route.has_password || route.path == BLOCKLIST_ROUTE;
+        act.body = (!body.is_empty() && !is_private).then(|| Sha256::digest(&body).into());
         restore_body(request, body);
     }
     let (cluster, chain, first) = (app.cluster.clone(), actor.chain, act.clone());
@@ -266,7 +271,7 @@ pub fn refused<A>(app: &Data<App>, route: &Route<A>, actor: &Actor, request: &Se
     if let Ok(act) = build_entry(app, actor, route, request) {
         // Log only the path: a search query can contain a customer's name, address or text, which could never be erased
         // from the log.
-        let act = AuditAction { target: target_of(route, request.uri().path()), ..act };
+        let act = AuditAction { target: target_of(actor.chain, route.path, request.uri().path()), ..act };
         // The task is detached, and ends by itself.
         drop(write_in_background(app, actor.chain, AuditAction { phase: AuditPhase::Refused { status }, ..act }));
     }
@@ -290,11 +295,20 @@ mod tests {
         for (target, expected) in [
             ("/v1/customers/mia@home.example", "/v1/customers/***"),
             ("/v1/visitors/erase?email=mia%40home.example&x=1", "/v1/visitors/erase?email=***&x=1"),
+            ("/v1/automations/mia%40home.example", "/v1/automations/***"),
             ("/v1/customers/4f1c/links", "/v1/customers/4f1c/links"),
             ("/v1/agents/ann@shop.example", "/v1/agents/ann@shop.example"),
         ] {
             assert_eq!(without_customer_addresses(target), expected);
         }
+    }
+
+    #[test]
+    fn only_a_sites_own_chain_has_names_and_none_of_the_blocklist() {
+        assert_eq!(target_of(SiteId(1), "/v1/labels/{name}", "/v1/labels/vip"), "/v1/labels/vip");
+        assert_eq!(target_of(OPERATORS, "/v1/labels/{name}", "/v1/labels/vip"), "/v1/labels/***");
+        assert_eq!(target_of(OPERATORS, "/admin/v1/sites/{site}", "/admin/v1/sites/shop"), "/admin/v1/sites/shop");
+        assert_eq!(target_of(SiteId(1), BLOCKLIST_ROUTE, "/v1/blocklist/Mia"), "/v1/blocklist/***");
     }
 
     #[test]

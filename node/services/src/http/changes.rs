@@ -48,10 +48,10 @@ const LOGGED: [&str; 29] = [
 /// The objects that are compared field by field. The others can have keys and numbers that a user chose.
 const NESTED: [&str; 9] =
     ["actions", "fields", "greeting", "hours", "label", "setting", "sso", "steps", "ticket_limits"];
-/// A field with one of these words in its name can hold a credential, a visitor's address, or a text from a
-/// conversation, like an `answer` from the review queue.
-const WITHHELD: [&str; 10] =
-    ["answer", "body", "error", "key", "network", "password", "path", "secret", "token", "url"];
+/// A field with one of these words in its name can hold a credential, a visitor's address or name, like a blocked
+/// `word`, or a text from a conversation, like an `answer` from the review queue.
+const WITHHELD: [&str; 11] =
+    ["answer", "body", "error", "key", "network", "password", "path", "secret", "token", "url", "word"];
 
 tokio::task_local! {
     static CURRENT: RefCell<Changes>;
@@ -196,6 +196,13 @@ mod tests {
             "client_secret": [], "body": [],
         });
         assert_eq!(json!(patched(stored, body).await.fields), expected);
+    }
+
+    #[actix_web::test]
+    async fn blocklist_entries_are_recorded_without_values() {
+        let handler = async { record(&json!({ "word": "Mia Wong" }), &json!({ "network": "192.0.2.0/24" })) };
+        let ((), changes) = collect(true, handler).await;
+        assert_eq!(json!(changes.fields), json!({ "word": [], "network": [] }));
     }
 
     #[actix_web::test]
