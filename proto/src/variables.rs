@@ -29,6 +29,38 @@ pub fn fill_or(text: &str, value: impl Fn(&str) -> Option<String>, default: impl
     out
 }
 
+/// Fills in a reply that a person sends. `{{agent.name}}` without a value or fallback is the value of `{{site}}`. An unknown
+/// variable in code stays as it is, because it is an example.
+/// # Errors
+/// The name of the first variable that has no value and no fallback, not even an empty one. Do not send the text.
+pub fn fill_reply(text: &str, value: impl Fn(&str) -> Option<String>) -> Result<String, &str> {
+    let mut out = String::with_capacity(text.len());
+    let mut rest = text;
+    let mut backticks = 0;
+    while let Some((before, variable, after)) = split_at_variable(rest) {
+        out.push_str(before);
+        backticks += before.matches('`').count();
+        let (name, fallback) = variable.split_once('|').unwrap_or((variable, ""));
+        let name = name.trim();
+        let found = value(name).filter(|found| !found.is_empty());
+        let found = found.or_else(|| Some(fallback.trim().to_owned()).filter(|fallback| !fallback.is_empty()));
+        match found.or_else(|| if name == "agent.name" { value("site") } else { None }) {
+            Some(found) => out.push_str(&found),
+            None if variable.contains('|') => {}
+            None if backticks % 2 == 1 && after.contains('`') && !is_known(name) => out.extend(["{{", variable, "}}"]),
+            None => return Err(name),
+        }
+        rest = after;
+    }
+    out.push_str(rest);
+    Ok(out)
+}
+
+/// Whether filling in the text can need the site's name.
+pub fn needs_site(text: &str) -> bool {
+    names(text).any(|name| matches!(name, "site" | "agent.name"))
+}
+
 /// Whether canned replies, macros and rules fill in this variable. Page data can have any name.
 pub fn is_known(name: &str) -> bool {
     matches!(name, "site" | "agent.name" | TICKET_NUMBER)
@@ -118,6 +150,29 @@ mod tests {
         let long = "x".repeat(NAME_BYTES_MAX + 1);
         let text = "{{ visitor.name }} {{visitor.plan|free}} {{visitor.title|}} {{LONG}} {{site}} {{open";
         assert!(without_fallback(&text.replace("LONG", &long)).eq(["visitor.name", "site"]));
+    }
+
+    #[test]
+    fn reply_is_refused_if_a_variable_would_leave_a_gap() {
+        for (text, expected) in [
+            ("Hi {{visitor.name}}{{visitor.age|}}, {{visitor.plan| free }}", Ok("Hi Ada, free")),
+            ("{{visitor.joke}}", Ok("{{agent.name}}")),
+            ("Write `{{ total }}`, `{{visitor.name}}`", Ok("Write `{{ total }}`, `Ada`")),
+            ("Your order {{ visitor.order }}", Err("visitor.order")),
+            ("Your order `{{visitor.order}}`", Err("visitor.order")),
+            ("{{visitor.empty}}", Err("visitor.empty")),
+            ("`a` {{customer.name}} `b`", Err("customer.name")),
+            ("It`s {{customer.name}}", Err("customer.name")),
+        ] {
+            assert_eq!(fill_reply(text, known), expected.map(str::to_owned), "{text}");
+        }
+    }
+
+    #[test]
+    fn agent_without_a_name_replies_as_the_site() {
+        let site = |name: &str| (name == "site").then(|| "Shop".to_owned());
+        assert_eq!(fill_reply("{{agent.name}}, {{agent.name|we}}", site), Ok("Shop, we".to_owned()));
+        assert!(needs_site("{{agent.name}}") && !needs_site("Our site, {{visitor.site}}"));
     }
 
     #[test]

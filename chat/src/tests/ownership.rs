@@ -256,6 +256,17 @@ fn waiting_ticket_returns_to_the_queue() {
 }
 
 #[test]
+fn reopened_ticket_of_a_removed_owner_is_queued_at_once() {
+    let mut world = site(1);
+    let bar = Command::Agent { agent: AgentId(ANN), change: Box::new(AgentChange::Barred { barred: true }) };
+    let steps = [Command::SetShardVersion { version: 7 }, close(1, agent(ANN)), presence(ANN, false), bar];
+    world.play(true, steps.map(|command| (2, command)));
+    world.play(true, [(3, say(1, VISITOR, 2, "one more thing"))]);
+    let (_, queued) = world.shard.waiting(&world.rows, SITE, 10).unwrap();
+    assert_eq!((world.row_of(1).agent, queued), (None, 1));
+}
+
+#[test]
 fn going_away_requeues_a_chat_that_only_a_teammate_answered() {
     const BOB: u64 = 5;
     let mut world = World::single_shard();

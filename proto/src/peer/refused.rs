@@ -58,6 +58,8 @@ pub enum Refused {
     NotEncrypted,
     /// A message filter failed. Nothing was logged, so a retry may succeed. Version 5.
     FilterFailed,
+    /// The site has no such team. The node that got the request decides this, so it is not sent between nodes.
+    UnknownTeam,
 }
 
 impl Refused {
@@ -67,6 +69,7 @@ impl Refused {
         match self {
             Refused::UnknownSession => (C::NotFound, 404, "no such session"),
             Refused::UnknownAgent => (C::Unauthorized, 404, "no such agent"),
+            Refused::UnknownTeam => (C::NotFound, 404, "no such team"),
             Refused::BadToken => (C::Unauthorized, 403, "the token is not valid"),
             Refused::NotYours => (C::Forbidden, 403, "this session is not yours"),
             Refused::ConversationClosed => (C::Closed, 422, "no conversation is open"),

@@ -465,6 +465,7 @@ fn shard_replies() -> Vec<(&'static str, ShardReply)> {
     ];
     // Golden files are append-only, so samples that are newer than `cursor` come after it.
     let mut refused = each(refusals(), ShardReply::Refused);
+    let since_v7 = refused.split_off(31);
     let (newest, newer) = (refused.split_off(28), refused.split_off(12));
     replies.extend(refused);
     replies.push(("cursor", ShardReply::Cursor { received: 13, read: 12 }));
@@ -486,8 +487,14 @@ fn shard_replies() -> Vec<(&'static str, ShardReply)> {
     replies.push(emails::reply());
     replies.extend(bots::reply_samples());
     replies.extend(super::extensions::reply_samples());
-    [replies, newest, super::directory::replies(), vec![super::participants::reply(), bots::needs_agent_sample()]]
-        .concat()
+    [
+        replies,
+        newest,
+        super::directory::replies(),
+        vec![super::participants::reply(), bots::needs_agent_sample()],
+        since_v7,
+    ]
+    .concat()
 }
 
 fn call_kinds() -> Vec<Kind> {

@@ -135,5 +135,6 @@ pub fn refusals() -> Vec<(&'static str, Refused)> {
         ("plain text", Refused::PlainText),
         ("not encrypted", Refused::NotEncrypted),
         ("filter failed", Refused::FilterFailed),
+        ("unknown team", Refused::UnknownTeam),
     ]
 }

@@ -1,5 +1,5 @@
-// Fills the variables of canned replies by the server's rules (node/helpdesk/src/content/canned.rs), with one difference:
-// a variable without a value stays in the text, so that the agent notices it.
+// Fills the variables of canned replies by the server's rule (`fill_reply` in proto/src/variables.rs). Where the server
+// refuses a variable without a value, it stays in the draft here, and the agent must replace it before sending.
 import type { ConversationCustomer, ConversationView } from '../../api/types.ts'
 import type { ConversationState } from '../desk/conversation.ts'
 import type { Desk } from '../desk/desk.ts'

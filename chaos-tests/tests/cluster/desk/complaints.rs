@@ -216,6 +216,7 @@ async fn chat_is_transferred_and_requeued_when_its_agent_crashes() -> anyhow::Re
     agents[1].1.client.send(session, "bob here").await?;
 
     // Transfer to a team. The conversation waits for one of its agents.
+    ensure!(refused(agents[1].1.client.transfer(session, TransferTo::Team(TeamId(9))).await)? == ErrorCode::NotFound);
     agents[1].1.client.transfer(session, TransferTo::Team(TeamId(1))).await?;
     let is_queued = |received: &harness::person::Received| {
         received.events.last().filter(|event| matches!(event.kind, EventKind::Queued { .. })).map(drop)

@@ -90,7 +90,7 @@ impl Teams {
     async fn check_team_canned_replies(&self) -> anyhow::Result<()> {
         let Desk { owner, ann_token, .. } = &self.desk;
         let team_reply =
-            json!({ "text": "{{visitor.name|you}}, {{agent.name}} of sales says bye{{visitor.age}}", "team": "t1" });
+            json!({ "text": "{{visitor.name|you}}, {{agent.name}} of sales says bye{{visitor.age|}}", "team": "t1" });
         ensure!(
             self.desk.call(ann_token, "PUT", "/v1/canned/bye", Some(team_reply.clone())).await?.status == 403,
             "an agent must not set a team's reply"

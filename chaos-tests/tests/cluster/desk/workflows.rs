@@ -129,7 +129,7 @@ impl Site {
             .client
             .about(About { session: self.session, team: None, facts, channel: Channel::APP, form: false })
             .await?;
-        let text = "Hello {{visitor.name|you}}, {{agent.name}} of {{site}} here{{visitor.age}}";
+        let text = "Hello {{visitor.name|you}}, {{agent.name}} of {{site}} here{{visitor.age|}}";
         let (canned, mine) = ("/v1/canned/hello", json!({ "text": "a draft", "mine": true }));
         ensure!(self.put(&self.ann_token, canned, json!({ "text": text })).await? == 403);
         ensure!(self.put(&self.sue_token, canned, json!({ "text": "for all" })).await? == 200);
@@ -142,6 +142,9 @@ impl Site {
         let filled = json_of(&self.call(0, &self.ann_token, "GET", &fill, None, None).await?)?;
         ensure!(filled["text"] == "Hello Ada, Tent Shop of Tent Shop here", "{filled}");
         ensure!(self.get(&fill).await?["text"] == "for all", "a personal reply must be private");
+        ensure!(self.put(&self.ann_token, canned, json!({ "text": "Your order {{visitor.order}}" })).await? == 200);
+        let gap = self.call(0, &self.ann_token, "GET", &fill, None, None).await?;
+        ensure!(gap.status == 422 && gap.text().contains("visitor.order has no value"), "{}", gap.text());
         let actions =
             [json!({ "say": "Wait, {{visitor.name}}" }), json!({ "label": "vip" }), json!({ "note": "again" })];
         ensure!(self.put(&self.sue_token, "/v1/macros/vip", json!({ "actions": actions })).await? == 200);

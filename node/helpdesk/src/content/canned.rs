@@ -22,6 +22,7 @@ use proto::log::command::AgentRole;
 use proto::model::resources::ItemKind;
 use proto::variables;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use unicode_segmentation::UnicodeSegmentation;
 use utoipa::{IntoParams, ToSchema};
 
@@ -51,7 +52,8 @@ pub fn routes() -> Vec<Route<Access>> {
             "canned fill",
             "Get a canned reply with its variables filled in",
             filled,
-        ),
+        )
+        .also(&[422]),
     ]
 }
 
@@ -276,13 +278,35 @@ async fn filled(
         None => Vec::new(),
     };
     let reply = preferred(all, &teams).ok_or_else(|| Problem::not_found("no such canned reply"))?;
-    Ok(Json(RenderedReply { text: fill(&app, &caller, &view, &reply.text).await? }))
+    Ok(Json(RenderedReply { text: fill_reply(&app, &caller, &view, &reply.text).await? }))
 }
 
-/// Replaces the variables in a text with values from the customer and the caller.
+/// Fills in a text for the customer.
 /// # Errors
-/// The session cannot be read, or this node has no replica of the meta group yet.
-pub async fn fill(app: &Data<App>, caller: &Caller, view: &SessionView, text: &str) -> Result<String, Problem> {
+/// 422: a variable has neither a value nor a fallback. 503: a value cannot be read now.
+pub async fn fill_reply(app: &Data<App>, caller: &Caller, view: &SessionView, text: &str) -> Result<String, Problem> {
+    let values = read_values(app, caller, view, text).await?;
+    variables::fill_reply(text, |name| values.get(name).cloned()).map_err(|name| {
+        Problem::refused(format!("the variable {name} has no value: set it, or add a fallback to the text"))
+    })
+}
+
+/// Fills in a private note, which can have gaps.
+/// # Errors
+/// 503: a value cannot be read now.
+pub async fn fill_note(app: &Data<App>, caller: &Caller, view: &SessionView, text: &str) -> Result<String, Problem> {
+    let values = read_values(app, caller, view, text).await?;
+    let default = |name: &str| values.get("site").filter(|_| name == "agent.name").cloned();
+    Ok(variables::fill_or(text, |name| values.get(name).cloned(), default))
+}
+
+/// Reads the values of a text's variables from the customer and the caller.
+async fn read_values(
+    app: &Data<App>,
+    caller: &Caller,
+    view: &SessionView,
+    text: &str,
+) -> Result<BTreeMap<String, String>, Problem> {
     // A key that cannot read could otherwise forward a ticket to itself, and send the customer's details there.
     let customer = match text.contains("visitor.") && caller.can_read_conversations() {
         true => Some(Box::pin(known_or_session(app, caller.site, view.session)).await?.0.internal),
@@ -294,7 +318,7 @@ pub async fn fill(app: &Data<App>, caller: &Caller, view: &SessionView, text: &s
         number = numbers.get(&(view.session, view.conversations)).copied();
     }
     let mut site = None;
-    if variables::names(text).any(|name| matches!(name, "site" | "agent.name")) {
+    if variables::needs_site(text) {
         let node = app.cluster.clone();
         let id = caller.site;
         let name = app.on_cluster_runtime(async move { public_name(&node, id).await }).await.flatten();
@@ -311,8 +335,7 @@ pub async fn fill(app: &Data<App>, caller: &Caller, view: &SessionView, text: &s
             customer.as_ref().map_or_else(|| view.visitor_value(name), |known| known.value(name).map(str::to_owned))
         }
     };
-    // Visitors never see a username.
-    Ok(variables::fill_or(text, value, |name| site.clone().filter(|_| name == "agent.name")))
+    Ok(variables::names(text).chain(["site"]).filter_map(|name| Some((name.to_owned(), value(name)?))).collect())
 }
 
 #[cfg(test)]

@@ -159,11 +159,6 @@ impl Action {
         }
     }
 
-    /// The variables without a fallback in a reply. If one has no value, the customer would get a text with a gap.
-    fn required_variables(&self) -> impl Iterator<Item = &str> {
-        variables::without_fallback(if let Action::Say(text) = self { text.as_str() } else { "" })
-    }
-
     /// After this action, the conversation no longer belongs to the caller.
     fn is_last(&self) -> bool {
         matches!(self, Action::Snooze(_) | Action::Transfer(_) | Action::Close(_))
@@ -269,10 +264,10 @@ async fn run_actions(
     if read < writer.view.head && matches!(body.actions.last(), Some(Action::Close(_))) {
         writer.check_read(read).await?;
     }
-    for variable in body.actions.iter().flat_map(Action::required_variables) {
-        if canned::fill(app, caller, &writer.view, &format!("{{{{{variable}}}}}")).await?.is_empty() {
-            let advice = "set it, or add a fallback to the macro";
-            return Err(Problem::refused(format!("the variable {variable} has no value: {advice}")));
+    // No action runs if a reply cannot be filled in.
+    for action in &body.actions {
+        if let Action::Say(text) = action {
+            canned::fill_reply(app, caller, &writer.view, text).await?;
         }
     }
     if let Some(Action::Transfer(to)) = body.actions.last() {
@@ -330,7 +325,7 @@ async fn run_action(
     let label = |label: &String, on: bool| WriteKind::Act(Act::Label { label: label.clone(), on });
     match action {
         Action::Say(text) => {
-            let text = canned::fill(app, caller, &writer.view, text).await?;
+            let text = canned::fill_reply(app, caller, &writer.view, text).await?;
             let message = match recipients {
                 Some(recipients) => {
                     Box::pin(recipients.clone().compose(app, caller, writer.view.session, text)).await?
@@ -340,7 +335,7 @@ async fn run_action(
             writer.write_event(part, message).await.map(drop)
         }
         Action::Note(text) => {
-            let text = canned::fill(app, caller, &writer.view, text).await?;
+            let text = canned::fill_note(app, caller, &writer.view, text).await?;
             writer.write_event(part, WriteKind::Act(Act::Note { text, mentions: Vec::new() })).await.map(drop)
         }
         Action::Label(text) => writer.write_event(part, label(text, true)).await.map(drop),
@@ -366,13 +361,6 @@ async fn run_action(
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn only_a_replys_variables_without_a_fallback_are_required() {
-        let text = "{{visitor.name}} {{visitor.plan|free}}";
-        assert!(Action::Say(text.into()).required_variables().eq(["visitor.name"]));
-        assert_eq!(Action::Note(text.into()).required_variables().count(), 0);
-    }
 
     #[test]
     fn actions_are_parsed_and_validated() {

@@ -5,7 +5,7 @@ use super::event_writer::EventWriter;
 pub use super::event_writer::SentView;
 pub use super::send_body::{SendBody, WriteKind};
 use crate::names::Named;
-use crate::routing::desk::{desk_of, read_desk};
+use crate::routing::desk::read_desk;
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json, Path, ReqData};
 use node_base::http::problem::Problem;
@@ -255,7 +255,6 @@ impl<'a> SessionWriter<'a> {
         if to.is_none() && assignee.is_none() && self.view.bot.is_none() && !moves_in_queue {
             return Err(Problem::refused("the conversation is not assigned to an agent"));
         }
-        Box::pin(check_team(self.app, site, team)).await?;
         if let Some(to) = to
             && !read_meta(self.app, |state| state.is_assignable(to))?
         {
@@ -263,6 +262,7 @@ impl<'a> SessionWriter<'a> {
         }
         if let Some(text) = note {
             // The note cannot be taken back, so a transfer that would be refused must fail before it.
+            Box::pin(check_team(self.app, site, team)).await?;
             if let Some(to) = to.filter(|to| self.caller.party() != Party::Agent(*to)) {
                 Box::pin(check_agent_available(self.app, session, to)).await?;
             }
@@ -286,14 +286,12 @@ impl<'a> SessionWriter<'a> {
     }
 }
 
-/// Refuses a team that the site does not have. `t0` means all agents.
+/// Refuses a team that the site does not have.
 pub(crate) async fn check_team(app: &App, site: SiteId, team: Option<TeamId>) -> Result<(), Problem> {
-    if let Some(team) = team.filter(|team| *team != TeamId(0))
-        && !desk_of(app, site).await?.teams.iter().any(|known| known.team == team)
-    {
-        return Err(Problem::not_found("no such team"));
-    }
-    Ok(())
+    let node = app.cluster.clone();
+    let checked =
+        app.on_cluster_runtime(async move { conversation_actions::check_team(&node, site, team).await }).await;
+    checked.unwrap_or(Err(ShardReply::Unknown)).or_else(|reply| done(reply).map(drop))
 }
 
 /// Refuses an agent who cannot get the conversation now.

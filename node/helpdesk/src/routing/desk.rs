@@ -318,7 +318,7 @@ async fn keep_name(app: &App, site: SiteId, team: TeamId, name: &str) -> Result<
     }
 }
 
-/// The last names of a site's removed teams. If an ID is in use again, its current name takes precedence.
+/// The last names of a site's removed teams. A team whose ID is in use again is not among them.
 /// # Errors
 /// The site's desk has no leader.
 pub async fn removed_team_names(app: &App, site: SiteId) -> Result<BTreeMap<TeamId, String>, Problem> {
@@ -326,7 +326,14 @@ pub async fn removed_team_names(app: &App, site: SiteId) -> Result<BTreeMap<Team
         return Ok(BTreeMap::new());
     }
     let stored: Vec<(String, String)> = resources::all(app, site, ItemKind::RemovedTeam).await?;
-    Ok(stored.into_iter().filter_map(|(team, name)| Some((team.parse::<TeamId>().ok()?, name))).collect())
+    let mut names: BTreeMap<TeamId, String> =
+        stored.into_iter().filter_map(|(team, name)| Some((team.parse::<TeamId>().ok()?, name))).collect();
+    if !names.is_empty() {
+        for view in desk_of(app, site).await?.teams {
+            names.remove(&view.team);
+        }
+    }
+    Ok(names)
 }
 
 /// The path parameter that identifies an agent.

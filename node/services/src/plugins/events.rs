@@ -119,7 +119,12 @@ impl Writer<'_> {
         }
         let ShardReply::Sent { seq, .. } = reply else { return reply };
         let actor = Actor { site: note.site, agent: None, can_manage_all: true, can_exceed_capacity: false };
-        let moved = conversation_actions::transfer((&self.node, self.hub), actor, note.session, to, seq).await;
+        let context = (&self.node, self.hub);
+        let mut moved = conversation_actions::transfer(context, actor, note.session, to, seq).await;
+        // A visitor who needs a person must not stay with the bot because the team was removed.
+        if self.view.bot.is_some() && matches!(moved, Err(ShardReply::Refused(Refused::UnknownTeam))) {
+            moved = conversation_actions::transfer(context, actor, note.session, Recipient::Queue, seq).await;
+        }
         moved.err().unwrap_or(ShardReply::Done)
     }
 

@@ -88,6 +88,7 @@ pub async fn transfer(
         Recipient::Agent(_) => return Err(ShardReply::Refused(Refused::AgentNotOnline)),
         Recipient::Team(_) | Recipient::Queue => {
             let team = if let Recipient::Team(team) = to { Some(team) } else { None };
+            Box::pin(check_team(node, state.site, team)).await?;
             let by = if is_own { state.agent.map_or(Party::System, Party::Agent) } else { Party::System };
             return propose_to_session(node, session, Command::Release { session, by, seen, team }).await;
         }
@@ -266,6 +267,17 @@ async fn can_own_offline(node: &Arc<ClusterNode>, session: SessionId, agent: Age
     let request = DeskRequest { site: view.site, only_seat: Some(agent) };
     let desk = ask_leader(node, node.router.shard_of(Target::Desk(view.site)), &request).await?;
     Some(desk.rules.has_ownership() && desk.seats.iter().all(|seat| !seat.out_of_office))
+}
+
+/// Refuses a team that the site does not have. `t0` means all agents.
+/// # Errors
+/// There is no such team, or no leader responded.
+pub async fn check_team(node: &Arc<ClusterNode>, site: SiteId, team: Option<TeamId>) -> Result<(), ShardReply> {
+    let Some(team) = team.filter(|team| *team != TeamId(0)) else { return Ok(()) };
+    let request = DeskRequest { site, only_seat: None };
+    let desk = ask_leader(node, node.router.shard_of(Target::Desk(site)), &request).await.ok_or(ShardReply::Unknown)?;
+    let exists = desk.teams.iter().any(|known| known.team == team);
+    if exists { Ok(()) } else { Err(ShardReply::Refused(Refused::UnknownTeam)) }
 }
 
 /// Refuses agents who would not see the conversation because they are offline, and agents who are at capacity.
