@@ -23,6 +23,7 @@ import {
 } from './desk/ownership.ts'
 import type { MessageItem } from './desk/timeline.ts'
 import { type Filters, filterView, type SavedView, type ViewId } from './desk/views.ts'
+import { ListPlace } from './list/place.ts'
 import { canChange, isSupervisor } from './permissions.ts'
 import { isPage, type Page, type Route } from './route.ts'
 import { isPhone } from './use-screen.ts'
@@ -142,6 +143,7 @@ export class Screen extends Observable<ScreenState> {
   readonly desk: Desk
   readonly lists: Lists
   readonly selection: Selection
+  readonly place: ListPlace = new ListPlace(this)
   /** Null until the code for bulk actions has loaded. See `runnerOf`. */
   bulk: BulkRunner | null = null
   composer: ComposerHandle | null = null
@@ -276,6 +278,7 @@ export class Screen extends Observable<ScreenState> {
 
   /** Opens the next or previous conversation of the list, or the first if none is open. */
   moveSelection(by: 1 | -1, withFocus = false): void {
+    if (this.place.isLoading) return
     const { activeSession } = this.#state
     const { entries, resolved } = this.lists.state
     const rows = [...entries, ...resolved]
@@ -513,6 +516,7 @@ export class Screen extends Observable<ScreenState> {
   }
 
   #nextAfter(session: string, skipped: ReadonlyMap<string, unknown>): string | null {
+    if (this.place.isLoading) return session
     const { order, view } = this.lists.state
     const isIdleSide = ({ session, row }: ListEntry) => !row?.waitingSince && this.desk.tickets.get(session)?.side
     const isTeammates = ({ row }: ListEntry) =>

@@ -17,15 +17,21 @@ export function useHashRoute(screen: Screen): void {
     }
     // One action can change both the view and the conversation, and must add only one history entry.
     const writeSoon = () => queueMicrotask(write)
+    // This comes first, so that the list is requested only in the restored order.
+    screen.place.restore(location.hash)
     if (location.hash) follow()
     // After a reload, the agent continues to write. Without the focus, their letters would run shortcuts.
     const [navigation] = performance.getEntriesByType('navigation') as PerformanceNavigationTiming[]
     if (navigation?.type === 'reload' && screen.state.activeSession && !isPhone()) screen.wantsFocus = true
     const stops = [screen.subscribe(writeSoon), screen.lists.subscribe(writeSoon)]
     addEventListener('popstate', follow)
+    // Unlike `pagehide`, this event also precedes the discarding of a background tab.
+    const savePlace = () => screen.place.save(location.hash)
+    document.addEventListener('visibilitychange', savePlace)
     return () => {
       for (const stop of stops) stop()
       removeEventListener('popstate', follow)
+      document.removeEventListener('visibilitychange', savePlace)
     }
   }, [screen])
 }

@@ -24,7 +24,7 @@ import type { DraftFiles } from './draft-files.ts'
 import type { Mode } from './drafts.ts'
 import type { DeskEncryption } from './encryption.ts'
 import { applyEvent, type InboxRow, lastConversation, needsRefresh, rowFromConversation } from './inbox-row.ts'
-import { lacksRoute, Pane, type Parts } from './pane.ts'
+import { Pane, type Parts } from './pane.ts'
 import { Sender } from './sender.ts'
 import type { Tickets } from './tickets.ts'
 import { buildTimeline, type TimelineItem } from './timeline.ts'
@@ -317,7 +317,7 @@ export class Conversation extends Observable<ConversationState> {
         await this.#loadEarlierMessages()
         this.#isNotFound = false
       } catch (error) {
-        this.#isNotFound = error instanceof ApiError && !error.isTemporary && !(await lacksRoute(error))
+        this.#isNotFound = error instanceof ApiError && !error.isTemporary
         if (!this.#isNotFound) this.#refreshLater(RETRY_MS)
       }
       this.#changed()

@@ -131,7 +131,8 @@ export class Lists extends Observable<ListState> {
     viewCounts: NO_COUNTS,
     replying: {},
   }
-  #chosenOrder: Order | undefined
+  /** The order that the agent has picked, for all views. */
+  chosenOrder: Order | undefined
   /** The cached lists by order and filters, least recently used first. */
   #inboxes = new Map<string, Inbox>()
   /** The agent's recently closed conversations. */
@@ -231,7 +232,7 @@ export class Lists extends Observable<ListState> {
   }
 
   setOrder(order: Order): void {
-    this.#chosenOrder = order
+    this.chosenOrder = order
     this.#state = { ...this.#state, order }
     this.#changed()
     void this.#refresh('click')
@@ -243,7 +244,7 @@ export class Lists extends Observable<ListState> {
   }
 
   #orderOf(view: ViewId): Order {
-    return this.#chosenOrder ?? (this.canSortByDue && (view === 'mine' || mailboxOf(view)) ? 'due' : 'wait')
+    return this.chosenOrder ?? (this.canSortByDue && (view === 'mine' || mailboxOf(view)) ? 'due' : 'wait')
   }
 
   /** The display name of a mailbox. */
@@ -251,15 +252,22 @@ export class Lists extends Observable<ListState> {
     return sanitizeName(this.#state.viewCounts.site?.mailboxes.find(({ mailbox }) => mailbox === name)?.title ?? name)
   }
 
-  /** Reports that the rows from `first` to `end` are visible. */
-  setVisibleRange(first: number, end: number): void {
-    this.#inbox()?.setVisibleCount(end)
+  /** Reports that the rows from `first` to `end` are visible. The first `keptCount` rows are loaded in any case. */
+  setVisibleRange(first: number, end: number, keptCount = 0): void {
+    const count = Math.max(end, keptCount)
+    this.#inbox()?.setVisibleCount(count)
     if (this.#state.view === 'mine') {
-      this.#open.inOrder(this.#state.order).setVisibleCount(end)
-      this.#closed.setVisibleCount(end - this.#state.total)
+      this.#open.inOrder(this.#state.order).setVisibleCount(count)
+      this.#closed.setVisibleCount(count - this.#state.total)
     }
     const visible = this.#state.entries.slice(first, end).filter(({ row, online }) => !row || online)
     if (visible.length) this.#rowLoader.setVisible(visible.map(({ session }) => session))
+  }
+
+  /** Whether a listed row may be out of place. The agent's own list also has cached tickets from later pages. */
+  isBeyondPages(session: string): boolean {
+    const shown = this.#open.inOrder(this.#state.order)
+    return this.#state.view === 'mine' && shown.hasMore && !shown.get(session)
   }
 
   /** Loads the rows of these sessions, whichever list is shown. */

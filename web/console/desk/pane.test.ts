@@ -139,6 +139,41 @@ test('the parts load after an outage, without a flood of retries', async () => {
   expect(conversation.state).toMatchObject({ customer: { scope: 'session' }, ticket: { sides: ['forward'] } })
 })
 
+/** Answers as a node that has no pane route. */
+function removeRoute() {
+  const error = { code: 'not_found', message: 'no such path' }
+  vi.stubGlobal('fetch', async (url: string, init?: RequestInit) =>
+    url.includes('/pane') ? Response.json({ error }, { status: 404 }) : site.fetch(url, init),
+  )
+}
+
+test('a node without the route only delays a conversation, and loses no draft or reply', async () => {
+  removeRoute()
+  site.assign('s1')
+  const { conversation } = await show()
+  desk.drafts.setText('s1', 'note', 'Ask the warehouse')
+  const draft = desk.drafts.get('s1')
+  conversation.sendMessage('We will replace it.')
+  await advanceTime(60_000)
+  expect(conversation.state).toMatchObject({ view: null, isNotFound: false })
+  vi.stubGlobal('fetch', site.fetch)
+  await advanceTime(4000)
+  expect(conversation.state).toMatchObject({ customer: { scope: 'session' }, emails: { next: null } })
+  expect(site.sessions.get('s1')?.events.at(-1)?.text).toBe('We will replace it.')
+  expect(desk.drafts.get('s1')).toEqual(draft)
+})
+
+test('the parts of an open conversation load again after a node lacked the route', async () => {
+  await showOwn()
+  vi.stubGlobal('document', Object.assign(new EventTarget(), { hidden: false }))
+  removeRoute()
+  site.visitor('s1', 'Any news?')
+  await advanceTime(11_000)
+  vi.stubGlobal('fetch', site.fetch)
+  await advanceTime(4000)
+  expect(takeRequests().join().split(',')).toEqual(expect.arrayContaining(PARTS))
+})
+
 test('only displayed parts are polled', async () => {
   const { hide } = await showOwn()
   vi.stubGlobal('document', Object.assign(new EventTarget(), { hidden: false }))

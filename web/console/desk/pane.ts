@@ -5,7 +5,7 @@ import type { SiteResponse } from '../../api/schemas.ts'
 import { isTemporary, type SiteApi } from '../../api/site-api.ts'
 import type { ConversationCustomer, ConversationView, OnlineView } from '../../api/types.ts'
 import type { LineView } from '../../protocol/agent-frames.ts'
-import type { ApiError } from '../../protocol/api.ts'
+import { ApiError } from '../../protocol/api.ts'
 import type { SessionEvent } from '../../protocol/frames.ts'
 import { findLast } from '../../ui/list.ts'
 import type { Ticket } from './tickets.ts'
@@ -139,7 +139,7 @@ export class Pane {
     this.#recordKeys(parts)
     const include = apply ? `${['conversation', ...parts]}&after=${head ?? 0}` : parts
     try {
-      const response = await this.#api.get<PaneResponse>(`conversations/${session}/pane?include=${include}`)
+      const response = await fetchPane(this.#api, `conversations/${session}/pane?include=${include}`)
       if (response.emails) {
         const emails = await withEarlierEmails(this.#api, session, response.emails, state.items[0]?.seq ?? Infinity)
         response.emails = { ...emails, address: (response.conversation ?? state.view)?.link?.address }
@@ -193,8 +193,13 @@ export class Pane {
   }
 }
 
-/** During a rolling upgrade, the request can reach a node that has no pane route yet. */
-export const lacksRoute = async (error: ApiError) => JSON.stringify(await error.problem()).includes('no such path')
+/** During a rolling upgrade, the request can reach a node that has no pane route yet. That is a temporary failure. */
+function fetchPane(api: SiteApi, path: string): Promise<PaneResponse> {
+  return api.get<PaneResponse>(path).catch(async error => {
+    const lacksRoute = error instanceof ApiError && JSON.stringify(await error.problem()).includes('no such path')
+    throw lacksRoute ? new ApiError(503) : error
+  })
+}
 
 /** Extends a page of emails back to the event `first`. */
 export async function withEarlierEmails(api: Pick<SiteApi, 'get'>, session: string, page: EmailPage, first: number) {

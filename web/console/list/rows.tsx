@@ -108,7 +108,11 @@ export function Rows({ title }: { title: string }) {
     row: rows.at(first + at),
     at: first + at,
   }))
-  useEffect(() => screen.lists.setVisibleRange(rows.indexOf(first), end), [first, end, lists.entries])
+  const { keptCount } = screen.place
+  useEffect(
+    () => screen.lists.setVisibleRange(rows.indexOf(first), end, keptCount),
+    [first, end, keptCount, lists.entries],
+  )
   // The open conversation's row is always rendered, so that screen readers can find the selected option.
   if (activeIndex >= 0 && activeIndex < first) rendered.unshift({ row: rows.at(activeIndex), at: activeIndex })
   if (activeIndex >= end) rendered.push({ row: rows.at(activeIndex), at: activeIndex })

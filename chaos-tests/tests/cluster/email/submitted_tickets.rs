@@ -151,12 +151,11 @@ async fn deferred_ticket_is_followed_only_once_a_ping_names_it() -> anyhow::Resu
     ensure!(sessions == [chat], "{sessions:?}");
     let pong = socket.ask(&json!({ "id": 2, "ping": {} }), DEFAULT_TIMEOUT, &mut Vec::new()).await?;
     ensure!(pong["pong"]["heads"][1].is_null(), "{pong}");
-    // A ping that arrives while the welcome is still being completed starts nothing, so repeat it as the console does.
     let ping = json!({ "id": 3, "ping": { "heads": [{ "session": created["session"], "seq": 1 }] } });
-    let first_event = async || {
-        let mut pushes = Vec::new();
-        socket.ask(&ping, DEFAULT_TIMEOUT, &mut pushes).await.ok()?;
-        pushes.into_iter().find(|frame| frame["event"]["session"] == created["session"])
+    socket.send(&ping).await?;
+    let first_event = async || match socket.next(DEFAULT_TIMEOUT).await.ok()? {
+        harness::socket::Incoming::Frame(frame) if frame["event"]["session"] == created["session"] => Some(frame),
+        _ => None,
     };
     let frame = wait::until("an event of the ticket", DEFAULT_TIMEOUT, first_event).await?;
     ensure!(frame["event"]["seq"] == 2, "{frame}");

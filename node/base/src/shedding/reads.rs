@@ -49,6 +49,7 @@ impl ReadLimit {
 mod tests {
     use super::*;
     use crate::http::problem::Problem;
+    use actix_web::ResponseError;
     use futures_util::FutureExt;
 
     #[tokio::test(start_paused = true)]
@@ -81,6 +82,7 @@ mod tests {
         let problem = Problem::from(limit.admit(true).await.unwrap_err());
         assert_eq!((problem.status, problem.retry_after_ms), (503, Some(1_000)));
         assert_eq!(problem.kind, "urn:everdesk:problem:overloaded");
+        assert_eq!(problem.error_response().headers().get("retry-after").unwrap(), "1");
         // This one is cancelled while it waits.
         assert!(limit.admit(true).now_or_never().is_none());
         drop(running);

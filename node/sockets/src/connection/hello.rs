@@ -269,9 +269,14 @@ fn welcome(hub: &Arc<Hub>, socket: &Arc<Socket>, id: u64, found: Sessions) {
     let mut sessions = [found.attached.as_slice(), &found.deferred].concat();
     sessions.extend(found.queued.iter().map(|(head, _)| *head));
     let welcome = Welcome { node: node.into(), ping_s: PING_INTERVAL.as_secs(), sessions };
-    socket.write(&ServerFrame { id: Some(id), body: Reply::Welcome(welcome) });
+    let frame = ServerFrame { id: Some(id), body: Reply::Welcome(welcome) }.encode(socket.format());
+    // One lock covers both, so that a request that follows the welcome finds the socket welcomed.
+    let fits = socket.with(|state| {
+        state.welcomed = true;
+        state.write(frame)
+    });
+    socket.written(fits);
     metrics::counter!("chat_connections_opened_total").increment(1);
-    socket.with(|state| state.welcomed = true);
     for SessionHead { session, .. } in found.attached {
         hub.start_delivery(socket, session);
     }

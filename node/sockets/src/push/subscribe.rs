@@ -19,6 +19,10 @@ fn send_seat(seat: Option<&Seat>, socket: &Socket) {
     }
 }
 
+fn is_watched(socket: &Socket, session: SessionId) -> bool {
+    socket.with(|state| state.subscription(session).is_some_and(|sub| sub.watching))
+}
+
 impl Hub {
     pub fn agent_changed(self: &Arc<Self>, agent: AgentId, state: AgentState) {
         let AgentState { version, open, offers, state, mentions, .. } = state;
@@ -51,10 +55,6 @@ impl Hub {
         send_seat(maps.agents.get(&agent).and_then(|entry| entry.seat.as_ref()), socket);
     }
 
-    fn is_watched(&self, socket: &Socket, session: SessionId) -> bool {
-        socket.with(|state| state.subscription(session).is_some_and(|sub| sub.watching))
-    }
-
     /// Subscribes an agent's socket to every conversation that is open with the agent, except for deferred tickets.
     pub fn follow_open(self: &Arc<Self>, socket: &Arc<Socket>, agent: AgentId) {
         // The hello handler attaches the open conversations itself, and calls this function after the welcome.
@@ -76,7 +76,7 @@ impl Hub {
                 let socket = socket.clone();
                 self.spawn(async move {
                     while let Some(next) = socket.with(|state| state.attach_queue.take(shard)) {
-                        hub.follow_assigned(&socket, next, agent, None).await;
+                        hub.follow_assigned(&socket, next, agent).await;
                     }
                 });
             }
@@ -85,25 +85,25 @@ impl Hub {
 
     /// If the session is a deferred ticket, starts following it after the seq `after`.
     pub fn follow_deferred(self: &Arc<Self>, socket: &Arc<Socket>, session: SessionId, agent: AgentId, after: u64) {
-        if socket.with(|state| state.welcomed && state.deferred_tickets.remove(&session)) {
-            let hub = self.clone();
-            let socket = socket.clone();
-            self.spawn(async move { hub.follow_assigned(&socket, session, agent, Some(after)).await });
+        if !socket.with(|state| state.welcomed && state.deferred_tickets.contains(&session)) {
+            return;
+        }
+        // Reserve it while it is still deferred. Otherwise `follow_open` could attach it from its first event.
+        let is_new = self.reserve(socket, session, false);
+        socket.with(|state| state.deferred_tickets.remove(&session));
+        if is_new {
+            self.attach_later(socket, session, after, move |socket, found| {
+                found.agent == Some(agent) || is_watched(socket, session)
+            });
         }
     }
 
-    async fn follow_assigned(
-        self: &Arc<Self>,
-        socket: &Arc<Socket>,
-        session: SessionId,
-        agent: AgentId,
-        after: Option<u64>,
-    ) {
+    async fn follow_assigned(self: &Arc<Self>, socket: &Arc<Socket>, session: SessionId, agent: AgentId) {
         loop {
-            match self.attach_session(socket, session, None, after, false).await {
+            match self.attach_session(socket, session, None, None, false).await {
                 Ok(found) if found.agent == Some(agent) => return self.start_delivery(socket, session),
                 // The agent started watching it meanwhile, so keep the subscription regardless of the assignee.
-                Ok(_) if self.is_watched(socket, session) => return self.start_delivery(socket, session),
+                Ok(_) if is_watched(socket, session) => return self.start_delivery(socket, session),
                 // It was closed or reassigned since the list was read.
                 Ok(_) => return self.detach(socket, session),
                 // It is already attached, or no longer exists.
