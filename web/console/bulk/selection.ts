@@ -87,7 +87,14 @@ export class Selection extends Observable<SelectionState> {
 
   /** Checks every conversation of the view, including those that the list has not loaded. */
   async selectAll(): Promise<void> {
-    const { entries, total, isPartial: isListPartial } = this.#lists.state
+    if (this.#lists.hasMoreHits) {
+      const { view } = this.#lists.state
+      const before = this.#state
+      await this.#lists.loadAllHits()
+      if (this.#state !== before || this.#lists.state.view !== view) return
+    }
+    const { entries, total } = this.#lists.state
+    const isListPartial = this.#lists.state.isPartial || this.#lists.hasMoreHits
     const { filters } = this
     const sessions = new Set(entries.slice(0, SELECTION_MAX).map(({ session }) => session))
     if (!filters || total <= entries.length) return this.#set(sessions, isListPartial ? 'failed' : 'selected')
@@ -125,6 +132,8 @@ export class Selection extends Observable<SelectionState> {
   }
 
   #set(sessions: ReadonlySet<string>, all: SelectionState['all'] = null) {
+    // New hits must not push a checked row out of a search's first page.
+    if (sessions.size > 0) void this.#lists.loadAllHits()
     const now = Date.now() + this.#desk.api.skewMs
     this.#checkedAt = new Map(Array.from(sessions, session => [session, this.#checkedAt.get(session) ?? now]))
     this.#state = { sessions, all }

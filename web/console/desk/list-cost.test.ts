@@ -2,12 +2,14 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { accountKey } from '../../api/stored-drafts.ts'
 import { memoryStore, type Store } from '../../protocol/store.ts'
+import { Selection } from '../bulk/selection.ts'
 import { type Alert, AlertTracker } from '../notifications/alerts.ts'
 import { Screen } from '../screen.ts'
 import { FakeSite } from '../testing/fake-site.ts'
 import { Desk } from './desk.ts'
 import { Lists } from './lists.ts'
 import { ownRisk } from './sla.ts'
+import { filterView } from './views.ts'
 
 const HOUR = 3_600_000
 const account = { site: 'demo', name: 'fern', agent: 'a1', token: 'at_1' }
@@ -78,6 +80,31 @@ test('connecting with 2,000 tickets loads the live chat and two pages of rows, o
   await advanceTime(100)
   expect(sessions().slice(1, 121)).toEqual(Array.from({ length: 120 }, (_, at) => `t${at}`))
   expect(alerts).toEqual([])
+})
+
+test('a search loads one page of hits, and the rest when the agent scrolls to its end or selects all', async () => {
+  addTickets(80, false)
+  await open()
+  const searches = () =>
+    site.urls.filter(url => url.pathname === '/v1/search').map(url => url.searchParams.get('limit'))
+  lists.selectView(filterView({ q: 'parcel' }))
+  await advanceTime(100)
+  lists.setVisibleRange(0, 20)
+  await advanceTime(10_000)
+  expect([sessions().length, new Set(searches())]).toEqual([30, new Set(['30'])])
+  lists.setVisibleRange(10, 30)
+  await advanceTime(100)
+  expect(sessions()).toHaveLength(80)
+  await advanceTime(10_000)
+  expect(sessions()).toHaveLength(80)
+
+  lists.selectView(filterView({ q: 'where' }))
+  await advanceTime(100)
+  expect(sessions()).toHaveLength(30)
+  const selection = new Selection(desk, lists)
+  void selection.selectAll()
+  await advanceTime(100)
+  expect([selection.state.sessions.size, selection.state.all]).toEqual([80, 'selected'])
 })
 
 test('the unread count includes tickets that are not loaded, and follows reading and transfers', async () => {

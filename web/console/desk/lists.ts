@@ -84,6 +84,7 @@ export interface ListState {
 }
 
 type SearchResult = Omit<ListEntry, 'row'>
+type SearchResults = SearchItems<SearchResult> & { hasMore?: boolean }
 
 /** A reload picks up missed updates, and visitors who have left the queue. */
 const RESYNC_MS = 30_000
@@ -100,6 +101,8 @@ const REPLYING_TIMEOUT_MS = 6000
 const VISITORS_PAGE = 200
 const VISITORS_MAX = 10_000
 const HITS_MAX = 100
+/** A search loads this many hits until the agent needs more. Each costs a node a read and a snippet, at every poll. */
+const HITS_FIRST = 30
 /** Today began at most this long ago, in every time zone. */
 const DAY_MS_MAX = 26 * 3_600_000
 /** Recently shown lists are cached, so that they appear immediately. */
@@ -148,6 +151,10 @@ export class Lists extends Observable<ListState> {
   /** The results of a view that does not use the inbox API: a search or the online visitors. */
   #results: readonly SearchResult[] = []
   #hasResults = false
+  /** The results are only the first hits of a search. */
+  #hasMoreHits = false
+  /** Set once the view needs all its hits. */
+  #allHits: Promise<void> | undefined
   #hasFailed = false
   #isPartial = false
   #isLive = false
@@ -221,7 +228,8 @@ export class Lists extends Observable<ListState> {
   selectView(view: ViewId): void {
     if (view === this.#state.view) return
     this.#results = []
-    this.#hasResults = this.#hasFailed = this.#isPartial = false
+    this.#hasResults = this.#hasFailed = this.#isPartial = this.#hasMoreHits = false
+    this.#allHits = undefined
     this.#state = { ...this.#state, view, order: this.#orderOf(view) }
     // The list appears scrolled to its top.
     for (const inbox of [this.#inbox(), ...this.#open.inboxes]) inbox?.setVisibleCount(0)
@@ -260,6 +268,7 @@ export class Lists extends Observable<ListState> {
       this.#open.inOrder(this.#state.order).setVisibleCount(count)
       this.#closed.setVisibleCount(count - this.#state.total)
     }
+    if (count >= this.#state.entries.length) void this.loadAllHits()
     const visible = this.#state.entries.slice(first, end).filter(({ row, online }) => !row || online)
     if (visible.length) this.#rowLoader.setVisible(visible.map(({ session }) => session))
   }
@@ -268,6 +277,21 @@ export class Lists extends Observable<ListState> {
   isBeyondPages(session: string): boolean {
     const shown = this.#open.inOrder(this.#state.order)
     return this.#state.view === 'mine' && shown.hasMore && !shown.get(session)
+  }
+
+  get hasMoreHits(): boolean {
+    return this.#hasMoreHits
+  }
+
+  /** Loads the rest of a search that shows only its first hits. */
+  async loadAllHits(): Promise<void> {
+    if (!this.#hasMoreHits) return
+    // The refresh must start after this assignment, which selects its limit.
+    this.#allHits ??= Promise.resolve().then(async () => {
+      await this.#refresh('click')
+      this.#state = this.#computeState()
+    })
+    await this.#allHits
   }
 
   /** Loads the rows of these sessions, whichever list is shown. */
@@ -508,12 +532,13 @@ export class Lists extends Observable<ListState> {
     const found = await (view === 'visitors' ? this.#fetchVisitors() : this.#fetchHits(view)).catch(() => null)
     if (refreshId !== this.#refreshId) return
     if (found) this.#results = reuseUnchanged(this.#results, found.items)
+    if (found) this.#hasMoreHits = found.hasMore ?? false
     this.#isPartial = found?.isPartial ?? false
     this.#hasResults ||= found !== null
     this.#hasFailed = found === null
   }
 
-  async #fetchVisitors(): Promise<SearchItems<SearchResult>> {
+  async #fetchVisitors(): Promise<SearchResults> {
     const found: SearchResult[] = []
     let isPartial = false
     for (let next: string | null = ''; next !== null && found.length < VISITORS_MAX; ) {
@@ -530,20 +555,23 @@ export class Lists extends Observable<ListState> {
    * Returns the conversation with this number, the customers whose name or email matches, and then the conversations
    * with a matching message, newest first.
    */
-  async #fetchHits(view: ViewId): Promise<SearchItems<SearchResult>> {
+  async #fetchHits(view: ViewId): Promise<SearchResults> {
     const filters = filtersOf(view, this.#state.saved)
     if (!filters) return { items: [], isPartial: false }
     const { api } = this.#desk
     const { q, by, ...others } = filters
     const byName = `inbox?who=${encodeURIComponent(q ?? '')}&${queryOf(others)}`
+    const isUnfiltered = q && Object.keys(filters).length === 1
+    // Filters can leave a short page empty.
+    const limit = isUnfiltered && !this.#allHits ? HITS_FIRST : HITS_MAX
     const [messages, customers, numbered] = await Promise.all([
       // Names can still match while the message search fails.
-      searchMessages(api, `limit=${HITS_MAX}&${queryOf(filters)}`).catch(error => {
+      searchMessages(api, `limit=${limit}&${queryOf(filters)}`).catch(error => {
         if (!isTemporary(error)) throw error
       }),
       q && !by ? searchPages<LineView>(api, byName, 'lines', HITS_MAX) : { items: [], isPartial: false },
       // The lookup by number cannot apply other filters.
-      searchNumber(api, q && Object.keys(filters).length === 1 ? q : ''),
+      searchNumber(api, isUnfiltered ? q : ''),
     ])
     const named = [...numbered.items, ...customers.items]
     if (!messages && named.length === 0) throw new Error('the search is unavailable')
@@ -557,7 +585,8 @@ export class Lists extends Observable<ListState> {
     for (const shown of isPartial ? this.#results : []) {
       if (!messages || !found.has(shown.session)) found.set(shown.session, shown)
     }
-    return { items: [...found.values()], isPartial }
+    const hasMore = messages ? limit < HITS_MAX && messages.next !== null : this.#hasMoreHits
+    return { items: [...found.values()], isPartial, hasMore }
   }
 
   #mentionResult({ session, seq }: { session: string; seq: number }): SearchResult {

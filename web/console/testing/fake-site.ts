@@ -380,7 +380,11 @@ export class FakeSite {
         tickets: this.tickets.filter(each => query.get('sessions')?.split(',').includes(each.session)),
         partial,
       }),
-      search: () => ({ hits: this.#search(query), next: null, partial }),
+      search: () => {
+        const hits = this.#search(query)
+        const limit = Number(option('limit') ?? 20)
+        return { hits: hits.slice(0, limit), next: hits.length > limit ? 'more' : null, partial }
+      },
     }
     const response = routes[path]
     return response ? ok(response()) : { status: method === 'GET' ? 404 : 204 }
