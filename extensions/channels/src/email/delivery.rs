@@ -160,6 +160,7 @@ async fn store_reply(host: &impl Host, to: &Conversation, reply: Reply, sent: Se
         sender,
         key: short_hash(format!("reply\n{}\n{}", to.session, reply.id).as_bytes()),
         thread_pins: Vec::new(),
+        later_pins: Vec::new(),
         id: reply.id.clone(),
         subject: String::new(),
         raw: reply.raw.clone(),

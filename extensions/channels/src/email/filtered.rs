@@ -6,7 +6,7 @@ use super::contact::Contact;
 use super::delivery::passes_filters;
 use super::headers::subject_line;
 use super::incoming::Incoming;
-use super::placement::{open_thread, pin_of, put_pin, read_pins, relink, thread_visitor};
+use super::placement::{KnownPins, open_thread, pin_of, put_pin, read_pins, relink, thread_visitor};
 use super::reply_body::{Content, content_of, readable_text};
 use super::reply_text::SentText;
 use crate::admission::unless_final;
@@ -88,8 +88,9 @@ pub(super) async fn remove(
     account: &Account,
     email: &Incoming,
     contact: &Contact,
+    pins: &KnownPins,
 ) -> Result<(), Error> {
-    let pinned = read_pins(host, account, vec![filtered_pin(account, contact, email)]).await?.pop().flatten();
+    let pinned = pins.read(host, account, vec![filtered_pin(account, contact, email)]).await?.pop().flatten();
     let Some(session) = pinned else { return Ok(()) };
     let entry = host.find_message(session, "").await?.email.and_then(|state| state.thread?.filtered);
     if entry.is_some_and(|entry| entry.code == UNREADABLE) && !email.is_released {
@@ -99,7 +100,7 @@ pub(super) async fn remove(
     unless_final(propose(host, session, discard).await).map(drop)
 }
 
-fn filtered_pin(account: &Account, contact: &Contact, email: &Incoming) -> u128 {
+pub(super) fn filtered_pin(account: &Account, contact: &Contact, email: &Incoming) -> u128 {
     pin_of(account, "filtered", &format!("{}\n{}", contact.address, email.id))
 }
 

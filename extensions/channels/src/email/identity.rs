@@ -5,7 +5,7 @@
 use super::comparison::{Verdict, compare, find_imported};
 use super::delivery::message_cid;
 use super::mime::Part;
-use super::placement::{put_site_pin, read_site_pins};
+use super::placement::{KnownPins, put_site_pin, read_site_pins};
 use super::reply_text::SentText;
 use bytes::Bytes;
 use host::{Error, Host, Visitor};
@@ -30,6 +30,8 @@ pub(super) struct Candidate {
     /// The pins under which a thread may have an email with this Message-ID. The first that exists counts. A restore
     /// may rebuild it without `key`.
     pub thread_pins: Vec<u128>,
+    /// The pins that the caller needs next. They are read together with the last pins that [`identify`] needs.
+    pub later_pins: Vec<u128>,
     pub id: String,
     /// Without `Re:`. Empty for a reply address, whose subjects are not stored.
     pub subject: String,
@@ -48,6 +50,15 @@ pub(super) struct Identity {
     pub id: String,
     /// How it relates to the first email with its Message-ID.
     pub verdict: Verdict,
+    pub known: Known,
+}
+
+/// What [`identify`] has read about an email whose content it has pinned. Otherwise it is empty.
+#[derive(Default)]
+pub(super) struct Known {
+    pub pins: KnownPins,
+    /// What the sender's session knows about the email, under the ID with which it is stored.
+    pub sender: Option<Box<InboundState>>,
 }
 
 /// `sent` gives the text that the email may quote from these events of a session.
@@ -59,7 +70,7 @@ pub(super) async fn identify(
     sent: impl FnOnce(SessionId, &[Event]) -> SentText + Send,
 ) -> Result<Identity, Error> {
     let site = email.sender.site;
-    let plain = |verdict: Verdict| Identity { id: email.id.clone(), verdict };
+    let plain = |verdict: Verdict| Identity { id: email.id.clone(), verdict, known: Known::default() };
     let seq_in = |state: &InboundState| state.earlier.as_ref().map(|(_, seq)| *seq);
     let (raw, original) = (email.raw.clone(), email.original.clone());
     let Some((hash, date_ms)) = host.parse(move || fingerprint(&raw, &original)).await? else {
@@ -70,7 +81,7 @@ pub(super) async fn identify(
     let other_id = format!("{}\ncontent {hash:x}", email.id);
     let identity = |verdict: Verdict| match verdict {
         Verdict::Same | Verdict::Removed | Verdict::Imported(..) => plain(verdict),
-        Verdict::Different | Verdict::Unsure => Identity { id: other_id.clone(), verdict },
+        Verdict::Different | Verdict::Unsure => Identity { id: other_id.clone(), verdict, known: Known::default() },
     };
     // These pins hold the hash in place of a thread. The second marks content that differs from an unpinned email.
     let (keys, value) = ([email.key, email.key ^ hash], SessionId(hash));
@@ -114,8 +125,12 @@ pub(super) async fn identify(
     let (key, expected) = if verdict == Verdict::Different { (keys[1], verdict) } else { (keys[0], Verdict::Same) };
     put_site_pin(host, site, Pin { email: key, message_id: None, thread: value, parent: None, quota: None }).await?;
     // Another node may have been first.
-    let pins = read_site_pins(host, site, keys.to_vec()).await?;
-    Ok(identity(pinned(&pins).filter(|winner| *winner != expected).unwrap_or(verdict)))
+    let hashes: Vec<u128> = keys.into_iter().chain(email.later_pins.iter().copied()).collect();
+    let pins = read_site_pins(host, site, hashes.clone()).await?;
+    let verdict = pinned(&pins).filter(|winner| *winner != expected).unwrap_or(verdict);
+    let is_new = verdict == Verdict::Same && session == email.sender.session && state.earlier.is_none();
+    let known = Known { pins: KnownPins::new(hashes, pins), sender: is_new.then(|| Box::new(state)) };
+    Ok(Identity { known, ..identity(verdict) })
 }
 
 async fn has_message(host: &impl Host, session: SessionId, id: &str) -> Result<bool, Error> {

@@ -240,6 +240,7 @@ fn email_whose_hash_a_restore_lost_is_compared_with_its_thread() {
             sender: visitor_of(&desk.account, MIA),
             key: 7,
             thread_pins: vec![pin_of(&desk.account, "email", &format!("{MIA}\n{id}"))],
+            later_pins: Vec::new(),
             id,
             subject: thread.subject,
             raw,

@@ -15,9 +15,12 @@ use super::delivery::{
 use super::erased_recipients::remove_erased_from_repeat;
 use super::filtered;
 use super::headers::subject_line;
-use super::identity::{Candidate, Identity, REMOVED_TEXT, UNSURE_TEXT, identify};
+use super::identity::{Candidate, Identity, Known, REMOVED_TEXT, UNSURE_TEXT, identify};
 use super::incoming::Incoming;
-use super::placement::{EMAILS_PER_HOUR_MAX, Place, Placement, import_pin, may_be_erased, open_thread, pin_of, relink};
+use super::placement::{
+    EMAILS_PER_HOUR_MAX, Place, Placement, import_pin, is_thread_open, locating_pins, may_be_erased, open_thread,
+    pin_of, relink,
+};
 use super::reply_body::{Content, readable_text};
 use super::thread::{Thread, forwarded_subject};
 use crate::admission::{MAYBE_ERASED_TEXT, remember_left_out, visitor_of};
@@ -61,10 +64,16 @@ pub async fn accept(
     let contact = email.contact(own).or_else(forwarder);
     let author = contact.as_ref().map_or("", |contact| contact.address.as_str());
     let pin = |purpose: &str| pin_of(account, purpose, &format!("{author}\n{}", email.id));
+    let mut later_pins = Vec::new();
+    if let Some(contact) = &contact {
+        later_pins.push(filtered::filtered_pin(account, contact, &email));
+        later_pins.extend(locating_pins(account, author, &email));
+    }
     let candidate = Candidate {
         sender: visitor_of(account, author),
         key: pin("content"),
         thread_pins: vec![pin("email"), import_pin(author, &email.id)],
+        later_pins,
         id: email.id.clone(),
         subject: email.thread.subject.clone(),
         raw: email.raw.clone(),
@@ -73,8 +82,8 @@ pub async fn accept(
         is_released: email.is_released,
     };
     let sent = |session: SessionId, events: &[Event]| sent_text(account, session, events, sent_from);
-    let Identity { id, verdict } = if email.report.is_some() {
-        Identity { id: email.id.clone(), verdict: Verdict::Different }
+    let Identity { id, verdict, known } = if email.report.is_some() {
+        Identity { id: email.id.clone(), verdict: Verdict::Different, known: Known::default() }
     } else {
         Box::pin(identify(host, &candidate, sent)).await?
     };
@@ -89,12 +98,12 @@ pub async fn accept(
             Verdict::Unsure => Some(UNSURE_TEXT),
             _ => may_be_erased(host, account, author, email.arrived_ms()).then_some(MAYBE_ERASED_TEXT),
         };
-        let intake = Intake { host, account, sent_from, doubt };
+        let intake = Intake { host, account, sent_from, doubt, known: &known };
         Box::pin(intake.sort(email.clone(), contact.clone())).await?
     };
     let contact = contact.unwrap_or_default();
     match &arrival {
-        Arrival::Message(..) => Box::pin(filtered::remove(host, account, &email, &contact)).await?,
+        Arrival::Message(..) => Box::pin(filtered::remove(host, account, &email, &contact, &known.pins)).await?,
         Arrival::Ignored(left_out) | Arrival::Refused(left_out, _) if left_out.code != Reason::Erased => {
             Box::pin(filtered::keep(host, account, (email, contact), left_out)).await?;
         }
@@ -109,6 +118,7 @@ struct Intake<'a, H> {
     sent_from: &'a str,
     /// Why an agent must decide whether the email is stored.
     doubt: Option<&'static str>,
+    known: &'a Known,
 }
 
 /// An email that may be stored.
@@ -141,9 +151,13 @@ impl<H: Host> Intake<'_, H> {
             });
         };
         let (sender, visitor) = (sender_of(contact.clone()), visitor_of(account, &contact.address));
-        let state = host.find_message(visitor.session, &cid).await?;
+        let state = match self.known.sender.as_deref() {
+            Some(state) => state.clone(),
+            None => host.find_message(visitor.session, &cid).await?,
+        };
         let own = Place { visitor, state, is_thread: false, is_pinned: false };
-        let placement = Placement::new(account, &contact.address, &email, own.clone());
+        let mut placement = Placement::new(account, &contact.address, &email, own.clone());
+        placement.known_pins.clone_from(&self.known.pins);
         if Box::pin(placement.was_erased(host, &contact.address)).await? {
             let reason = "the sender or the thread was erased after this email arrived";
             return Ok(Arrival::Ignored(LeftOut::new(&cid, Reason::Erased, reason)));
@@ -264,7 +278,7 @@ impl<H: Host> Intake<'_, H> {
         // A repeated delivery of an older email must not move the thread back.
         if earlier.is_none() {
             let thread = Thread { subject: subject.clone(), references: email.thread.references.clone() };
-            let opened = self.open((own, &place), (contact, verification), thread, placement.pins[0]);
+            let opened = self.open((own, &place), (contact, verification), thread, placement.pins[0], &events);
             if place.state.is_erased || !Box::pin(opened).await? {
                 return Ok(known_arrival(&place, &cid));
             }
@@ -330,6 +344,7 @@ impl<H: Host> Intake<'_, H> {
         (contact, verification): (Contact, Verification),
         thread: Thread,
         pin: u128,
+        events: &[Event],
     ) -> Result<bool, Error> {
         let (host, account, mut sender) = (self.host, self.account, sender_of(contact.clone()));
         let dmarc = Box::pin(crate::customer::dmarc_fact(host, own.visitor, &own.state, verification)).await?;
@@ -341,7 +356,11 @@ impl<H: Host> Intake<'_, H> {
         }
         let is_parent = place.state.email.as_ref().is_none_or(|known| known.contact == contact.address);
         let ids = (place.visitor, Some(own.visitor.session), pin);
-        let is_open = open_thread(host, account, ids, (contact, &thread.subject)).await?;
+        // Opening also counts as a use, which only a thread without messages needs in order not to expire.
+        let has_message = events.iter().any(|event| event.body.message_author().is_some());
+        // The thread may have been erased since `place` was read. A read finds that out for less than a command.
+        let is_open = (has_message && is_thread_open(host, account, place.visitor).await?)
+            || open_thread(host, account, ids, (contact, &thread.subject)).await?;
         if is_open && place.is_pinned {
             relink(host, account, place.visitor.session, Some(own.visitor.session), false).await?;
         }

@@ -33,6 +33,27 @@ pub(super) const MERGE_DEPTH_MAX: usize = 8;
 /// The thread of each pin that was read.
 pub(super) type Threads = Vec<Option<SessionId>>;
 
+/// The pins that one delivery of an email has read in advance, because each read needs a quorum.
+#[derive(Debug, Clone, Default)]
+pub(super) struct KnownPins(Vec<(u128, Option<SessionId>)>);
+
+impl KnownPins {
+    /// `found` may be shorter than `hashes`, because the directory limits its answer.
+    pub fn new(hashes: Vec<u128>, found: Threads) -> KnownPins {
+        KnownPins(hashes.into_iter().zip(found).collect())
+    }
+
+    /// Asks the directory, unless all of these pins are known.
+    pub async fn read(&self, host: &impl Host, account: &Account, hashes: Vec<u128>) -> Result<Threads, Error> {
+        let find = |hash: &u128| self.0.iter().find(|known| known.0 == *hash).map(|known| known.1);
+        let known: Option<Threads> = hashes.iter().map(find).collect();
+        match known {
+            Some(known) => Ok(known),
+            None => read_pins(host, account, hashes).await,
+        }
+    }
+}
+
 /// A session that an email can go to.
 #[derive(Debug, Clone)]
 pub(super) struct Place {
@@ -65,6 +86,7 @@ pub(super) struct Placement<'a> {
     cid: String,
     /// The pins of the email and of its Message-ID.
     pub pins: [u128; 2],
+    pub known_pins: KnownPins,
     references: Vec<String>,
     raw: Bytes,
     /// When the mailbox received the email, in milliseconds since 1970. 0: unknown.
@@ -85,6 +107,7 @@ impl<'a> Placement<'a> {
             sender,
             cid,
             pins,
+            known_pins: KnownPins::default(),
             references,
             raw: email.raw.clone(),
             received_ms: email.arrived_ms(),
@@ -120,15 +143,14 @@ impl<'a> Placement<'a> {
         if sender.state.earlier.is_some() || sender.state.is_erased {
             return Ok(Place { is_pinned: true, ..sender.clone() });
         }
-        // An import pins the exported session in place of the Message-IDs that name it.
-        let exported: Vec<String> = self.references.iter().filter_map(|id| Some(session_in(id)?.to_string())).collect();
-        let ids: Vec<&String> = self.references.iter().chain(&exported).collect();
+        let ids = cited_ids(&self.references);
         let own_pins = [moved_email_pin(account, author, &self.cid), self.pins[0]];
-        let (own, pinned) = read_cited_pins(host, account, &own_pins, &ids).await?;
+        let found = self.known_pins.read(host, account, with_cited_pins(account, &own_pins, &ids)).await?;
+        let (own, pinned) = split_cited_pins(found, own_pins.len());
         if let Some(session) = own.into_iter().flatten().next() {
             return self.pinned_place(host, session).await;
         }
-        for (id, pin) in ids.into_iter().zip(pinned) {
+        for (id, pin) in ids.iter().zip(pinned) {
             let session = match pin.or_else(|| session_in(id)) {
                 Some(session) => session,
                 // Emails from before version 5 have no pin.
@@ -313,6 +335,15 @@ pub(super) async fn open_thread(
     }
 }
 
+/// Whether the thread exists and is linked to this account, so that [`open_thread`] would change nothing.
+pub(super) async fn is_thread_open(host: &impl Host, account: &Account, thread: Visitor) -> Result<bool, Error> {
+    let Some(known) = host.find_message(thread.session, "").await?.email else { return Ok(false) };
+    Ok(known.thread.is_some()
+        && known.site == thread.site
+        && known.visitor == thread.id
+        && known.account == account.name)
+}
+
 /// Links a thread whose pin is older than its session. A restore removes the link of a missing thread, but not its pin.
 pub(super) async fn relink(
     host: &impl Host,
@@ -434,11 +465,34 @@ pub(super) async fn read_cited_pins(
     own: &[u128],
     cited: &[&String],
 ) -> Result<(Threads, Threads), Error> {
+    let found = read_pins(host, account, with_cited_pins(account, own, cited)).await?;
+    Ok(split_cited_pins(found, own.len()))
+}
+
+/// The pins that [`Placement::locate`] reads for this email.
+pub(super) fn locating_pins(account: &Account, author: &str, email: &Incoming) -> Vec<u128> {
+    let own = [moved_email_pin(account, author, &message_cid(&email.id, 0)), email_pin(account, author, &email.id)];
+    with_cited_pins(account, &own, &cited_ids(&email.envelope.headers.references))
+}
+
+/// An import pins the exported session in place of the Message-IDs that name it.
+fn cited_ids(references: &[String]) -> Vec<String> {
+    let exported = references.iter().filter_map(|id| Some(session_in(id)?.to_string()));
+    references.iter().cloned().chain(exported).collect()
+}
+
+fn with_cited_pins(account: &Account, own: &[u128], cited: &[impl AsRef<str>]) -> Vec<u128> {
     let mut hashes = own.to_vec();
-    hashes.extend(cited.iter().flat_map(|id| [moved_id_pin(account, id), message_pin(account, id)]));
-    let mut found = read_pins(host, account, hashes).await?;
-    let pairs = found.split_off(own.len().min(found.len()));
-    Ok((found, pairs.chunks(2).map(|pair| pair.iter().find_map(|pin| *pin)).collect()))
+    for id in cited {
+        hashes.extend([moved_id_pin(account, id.as_ref()), message_pin(account, id.as_ref())]);
+    }
+    hashes
+}
+
+/// Splits the answer to [`with_cited_pins`] into the own pins, and the thread of each cited ID.
+fn split_cited_pins(mut found: Threads, own_count: usize) -> (Threads, Threads) {
+    let pairs = found.split_off(own_count.min(found.len()));
+    (found, pairs.chunks(2).map(|pair| pair.iter().find_map(|pin| *pin)).collect())
 }
 
 pub(super) async fn read_site_pins(

@@ -25,6 +25,8 @@ pub(crate) struct ShardHost {
     pub clock_ms: Mutex<u64>,
     /// How many more commands succeed. `None`: all.
     pub commands_left: Mutex<Option<usize>>,
+    /// All calls so far, in order.
+    pub calls: Mutex<Vec<ShardCall>>,
     /// The cluster's erasure list, with times in milliseconds since 1970.
     pub erasures: Mutex<BTreeMap<SessionId, u64>>,
     /// When the cluster was restored, in milliseconds since 1970. 0: never.
@@ -48,6 +50,7 @@ impl ShardHost {
             objects: Mutex::default(),
             clock_ms: Mutex::new(1_000),
             commands_left: Mutex::new(None),
+            calls: Mutex::default(),
             erasures: Mutex::default(),
             restored_ms: 0,
             unreadable: Mutex::new(None),
@@ -123,6 +126,7 @@ impl ShardHost {
 
 impl Host for ShardHost {
     async fn call(&self, _: Target, call: ShardCall) -> Result<ShardReply, Error> {
+        self.calls.lock().push(call.clone());
         match call {
             ShardCall::Propose(command) => self.propose(command),
             ShardCall::History { session, page, limit, .. } => {

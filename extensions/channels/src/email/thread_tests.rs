@@ -13,6 +13,7 @@ use proto::model::channel::ChannelChange;
 use proto::model::customer::CustomerChange;
 use proto::model::directory::{DirectoryAnswer, DirectoryQuery, Pin};
 use proto::model::thread::{FilteredLine, HeadersEvent, ThreadChange};
+use proto::peer::ShardCall;
 use proto::version::SERVED_MIN;
 
 #[path = "customer_tests.rs"]
@@ -499,4 +500,38 @@ fn email_that_starts_a_thread_proposes_no_handoff() {
         100 - desk.host.commands_left.lock().unwrap()
     });
     assert_eq!(starting + 1, citing);
+}
+
+#[test]
+fn emails_read_pins_three_times_and_open_their_thread_once() {
+    let desk = Desk::new();
+    let thread = desk.receive(email(MIA, 1, "", "First"));
+    assert_eq!(desk.receive(email(MIA, 2, &answering(1), "Second")), thread);
+    let mut pin_reads = 0;
+    let mut opens = 0;
+    for call in desk.host.calls.lock().iter() {
+        match call {
+            ShardCall::Directory { query: DirectoryQuery::Pins(_), .. } => pin_reads += 1,
+            ShardCall::Propose(Command::Thread { change, .. }) if matches!(**change, ThreadChange::Open(_)) => {
+                opens += 1
+            }
+            _ => {}
+        }
+    }
+    assert_eq!([pin_reads, opens], [6, 1]);
+}
+
+#[test]
+fn thread_is_not_open_for_another_account_or_after_its_erasure() {
+    let desk = Desk::new();
+    let session = desk.receive(email(MIA, 1, "", "First"));
+    let thread = thread_visitor(&desk.account, pin_of(&desk.account, "email", &format!("{MIA}\n1@example.org")));
+    let is_open = |account: &Account| ready(is_thread_open(&desk.host, account, thread)).unwrap();
+    let mut other = mailbox();
+    other.name = "other mailbox".into();
+    assert!(is_open(&desk.account) && !is_open(&other));
+    desk.host.apply(Command::Close { session, by: Party::System }).unwrap();
+    let upto = desk.host.events(session).last().unwrap().seq;
+    desk.host.apply(Command::Erase { session, upto, forget: true }).unwrap();
+    assert!(!is_open(&desk.account));
 }

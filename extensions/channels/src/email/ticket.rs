@@ -87,8 +87,8 @@ impl<'a, H: Host> TicketIntake<'a, H> {
         let parent = user.unwrap_or(sender.session);
         put_site_pin(host, site, self.key_pin.clone()).await?;
         // Another request with this key may have been first.
-        self.check_key().await?;
-        Box::pin(self.open(parent, user.is_some() || state.is_linked, &contact, &subject)).await?;
+        let was_pinned = self.check_key().await?;
+        Box::pin(self.open(parent, user.is_some() || state.is_linked, was_pinned, &contact, &subject)).await?;
 
         let mut part = EmailPart { cid: message_cid(ID, 0), text, attachments: Vec::new() };
         for (at, file) in files.into_iter().enumerate() {
@@ -101,10 +101,11 @@ impl<'a, H: Host> TicketIntake<'a, H> {
         self.set_subject(&subject).await.map(|()| parent)
     }
 
-    async fn check_key(&self) -> Result<(), Error> {
-        let pinned = read_site_pins(self.host, self.account.site, vec![self.key_pin.email]).await?.pop().flatten();
-        if pinned.is_none_or(|request| request == self.key_pin.thread) {
-            return Ok(());
+    /// Returns whether the thread has its pin already.
+    async fn check_key(&self) -> Result<bool, Error> {
+        let pins = read_site_pins(self.host, self.account.site, vec![self.key_pin.email, self.thread_pin]).await?;
+        if pins.first().copied().flatten().is_none_or(|request| request == self.key_pin.thread) {
+            return Ok(matches!(pins.get(1), Some(Some(_))));
         }
         let kind = Some("urn:everdesk:problem:key-reused".to_owned());
         Err(Error { kind, ..Error::new(422, "this Idempotency-Key was already used for a different request") })
@@ -128,7 +129,14 @@ impl<'a, H: Host> TicketIntake<'a, H> {
     }
 
     /// Creates the thread, and the session of its sender if it is not known, in the order of an incoming email.
-    async fn open(&self, sender: SessionId, is_known: bool, from: &EmailAddress, subject: &str) -> Result<(), Error> {
+    async fn open(
+        &self,
+        sender: SessionId,
+        is_known: bool,
+        was_pinned: bool,
+        from: &EmailAddress,
+        subject: &str,
+    ) -> Result<(), Error> {
         let contact = Contact { address: from.address.clone(), name: from.name.clone() };
         let parent = Some(sender);
         let email = self.thread_pin;
@@ -137,7 +145,9 @@ impl<'a, H: Host> TicketIntake<'a, H> {
         if !open_thread(self.host, self.account, (self.thread, parent, email), (contact.clone(), subject)).await? {
             return Err(erased());
         }
-        relink(self.host, self.account, self.session(), parent, false).await?;
+        if was_pinned {
+            relink(self.host, self.account, self.session(), parent, false).await?;
+        }
         if is_known {
             // Otherwise the sender would expire as an inactive customer.
             let used = Command::RecordUse { session: sender, at_ms: self.host.now_ms() };

@@ -40,7 +40,7 @@ impl Host for NodeHost {
         let reply = done(call_shard(app, app.cluster.router.shard_of(target), call).await)?.without_text();
         if let (Target::Session(session), ShardReply::Sent { seq, .. }) = (target, &reply) {
             // The leader does not push an event to the node that proposed it, so this node notifies its own sockets.
-            let head = if is_email {
+            let head = if is_email && !app.hub.sockets_of(session).is_empty() {
                 Box::pin(sessions::read_session(app, session)).await.ok().map(|view| view.head)
             } else {
                 None
