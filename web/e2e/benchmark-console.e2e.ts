@@ -83,5 +83,5 @@ test('the benchmark makes the requests of the real console', async () => {
     .map(name => ({ name, real: real.get(name) ?? 0, simulated: simulated.get(name) ?? 0 }))
     .filter(({ real, simulated }) => simulated === 0 || Math.abs(real - simulated) > TOLERANCE)
   expect(differences).toEqual([])
-  expect(real.get('POST /v1/conversations/{session}/events')).toBe(QUESTIONS)
+  expect(real.get('frame send')).toBe(QUESTIONS)
 })

@@ -25,10 +25,47 @@ async function open(name: string): Promise<string> {
   return session
 }
 
+/** Reloads the console with a socket on which `handle` gets each `send`. A forwarded one can lose its response. */
+async function interceptSends(
+  handle: (id: number, forward: (isAckLost?: boolean) => void, respond: (frame: object) => void) => void,
+) {
+  await page.routeWebSocket(/v1\/ws/, socket => {
+    const server = socket.connectToServer()
+    const lost = new Set<number>()
+    server.onMessage(text => lost.has(JSON.parse(String(text)).id) || socket.send(text))
+    socket.onMessage(text => {
+      const { id, send } = JSON.parse(String(text))
+      const forward = (isAckLost = false) => {
+        if (isAckLost) lost.add(id)
+        server.send(text)
+      }
+      if (send) handle(id, forward, frame => socket.send(JSON.stringify(frame)))
+      else forward()
+    })
+  })
+  await page.reload()
+}
+
+test('a reply whose ack is lost is retried over HTTP, and stored once', async () => {
+  let sends = 0
+  await interceptSends((_, forward) => forward(++sends === 1))
+  const session = await open('Amy')
+  const retry = page.waitForResponse(response => response.request().postData() === '{"text":"你好"}')
+  for (const text of ['你好', 'two']) {
+    await page.keyboard.type(text)
+    await page.keyboard.press('Enter')
+  }
+  expect(await (await retry).json()).toMatchObject({ dup: true })
+  await expect.poll(() => site.sentTo(session)).toEqual(['message: 你好', 'message: two'])
+})
+
 test('rate-limited replies wait for retry_after_ms and keep their order', async () => {
-  const session = await open('Ann')
   const times: number[] = []
-  await page.route('**/events', route => (times.push(Date.now()) === 1 ? limit(route) : route.continue()))
+  await interceptSends((id, forward, respond) =>
+    times.push(Date.now()) === 1 ? respond({ id, error: { code: 'rate_limited' } }) : forward(),
+  )
+  const session = await open('Ann')
+  await page.route('**/events', route => limit(route), { times: 1 })
   for (const text of ['one', 'two']) {
     await page.keyboard.type(text)
     await page.keyboard.press('Enter')

@@ -24,6 +24,7 @@ import type { DraftFiles } from './draft-files.ts'
 import type { Mode } from './drafts.ts'
 import type { DeskEncryption } from './encryption.ts'
 import { applyEvent, type InboxRow, lastConversation, needsRefresh, rowFromConversation } from './inbox-row.ts'
+import { isTicket } from './ownership.ts'
 import { Pane, type Parts } from './pane.ts'
 import { Sender } from './sender.ts'
 import type { Tickets } from './tickets.ts'
@@ -135,12 +136,15 @@ export class Conversation extends Observable<ConversationState> {
     this.session = session
     this.#options = options
     this.pane = new Pane(this, options.api, () => this.#changed())
-    const sender = new Sender(options.api, session)
+    const sender = new Sender(options.api, session, {
+      request: options.request,
+      isOwnLiveChat: () => this.#view !== null && this.isMine && !isTicket(this.#view),
+    })
     this.#outbox = new Outbox(options.store, `${options.account}/${session}`, {
       request: (body, onAnswer) => !options.api.isStopped && gate.request(body, onAnswer),
       onAck: (entry, ack) => this.#handleAck(entry, ack),
       onChange: () => this.#changed(),
-      // A socket would have to authenticate again here. Over HTTP, the outbox can continue immediately.
+      // All lanes are sent under one device, so the socket need not authenticate again.
       onSenderChange: () => queueMicrotask(() => this.#outbox.restart()),
     })
     const gate: SendGate = new SendGate({

@@ -4,6 +4,7 @@ import { memoryStore, type Store } from '../../protocol/store.ts'
 import { seededRandom } from '../../protocol/testing/random.ts'
 import { type Alert, AlertTracker } from '../notifications/alerts.ts'
 import { FakeSite } from '../testing/fake-site.ts'
+import { mockInstantHashes } from '../testing/instant-hashes.ts'
 import { Desk } from './desk.ts'
 import type { MessageItem, TimelineItem } from './timeline.ts'
 
@@ -14,6 +15,7 @@ let site: FakeSite
 
 beforeEach(() => {
   vi.useFakeTimers({ now: 1_800_000_000_000 })
+  mockInstantHashes()
 })
 
 afterEach(() => {

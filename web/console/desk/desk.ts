@@ -14,7 +14,7 @@ import { Fallback } from '../../protocol/fallback.ts'
 import type { ServerFrame, SessionEvent } from '../../protocol/frames.ts'
 import { onNetworkChange } from '../../protocol/network.ts'
 import { Observable } from '../../protocol/observable.ts'
-import { type OutboxEntry, randomId } from '../../protocol/outbox.ts'
+import type { OutboxEntry } from '../../protocol/outbox.ts'
 import { reuseUnchanged } from '../../protocol/reuse.ts'
 import { deferredStore, openStore, type Store } from '../../protocol/store.ts'
 import type { Connect } from '../../protocol/transport.ts'
@@ -29,6 +29,7 @@ import type { InboxRow } from './inbox-row.ts'
 import { isClaimable, isTicket } from './ownership.ts'
 import { MAX_AGE_MS, PUSH_TIMEOUT_MS, pollInterval, reloadInterval } from './poll-interval.ts'
 import { Replies } from './replies.ts'
+import { HTTP_DEVICE } from './reply-identity.ts'
 import { limitResume } from './resume.ts'
 import { hasTargets, type SlaSettings } from './sla.ts'
 import { SuggestedReplies } from './suggested-replies.ts'
@@ -94,7 +95,6 @@ export class Desk extends Observable<DeskState> {
   #options: DeskOptions
   #store: Store
   #connection: Connection
-  #device = `d-${randomId(8)}`
   /** The token that the socket authenticated with. */
   #token = ''
   #conversations = new Map<string, Conversation>()
@@ -144,7 +144,7 @@ export class Desk extends Observable<DeskState> {
         this.#token = this.api.token
         const resume = this.#heads()
         this.#resumed = new Set(resume.map(({ session }) => session))
-        return { token: this.#token, device: this.#device, resume, defer_tickets: true }
+        return { token: this.#token, device: HTTP_DEVICE, resume, defer_tickets: true }
       },
       heads: () => this.#heads().map(({ session, seq }) => ({ session, seq })),
       onWelcome: ({ sessions }) => this.#handleWelcome(sessions),

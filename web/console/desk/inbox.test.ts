@@ -4,6 +4,7 @@ import { memoryStore } from '../../protocol/store.ts'
 import { seededRandom } from '../../protocol/testing/random.ts'
 import { inboxPage } from '../testing/fake-inbox.ts'
 import { FakeSite } from '../testing/fake-site.ts'
+import { mockInstantHashes } from '../testing/instant-hashes.ts'
 import { Desk } from './desk.ts'
 import { Lists } from './lists.ts'
 import type { Ticket } from './tickets.ts'
@@ -19,6 +20,7 @@ let lists: Lists
 
 beforeEach(() => {
   vi.useFakeTimers({ now: new Date('2027-01-15T12:00:00').getTime() })
+  mockInstantHashes()
 })
 
 afterEach(() => {

@@ -2,6 +2,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { memoryStore } from '../../protocol/store.ts'
 import { FakeSite } from '../testing/fake-site.ts'
+import { mockInstantHashes } from '../testing/instant-hashes.ts'
 import { Desk } from './desk.ts'
 import type { Part } from './pane.ts'
 import type { Ticket } from './tickets.ts'
@@ -35,6 +36,7 @@ async function show() {
 
 beforeEach(async () => {
   vi.useFakeTimers()
+  mockInstantHashes()
   site = new FakeSite()
   vi.stubGlobal('fetch', site.fetch)
   const link = { account: 'care', address: 'mia@home.example', queued: [], text_unit: 'bytes' }

@@ -1,30 +1,44 @@
-// Sends the outbox's messages to the site's API in order, and retries each until it gets a response.
+// Sends the outbox's messages one at a time, and retries each until it gets a response. A plain reply in the agent's
+// own live chat tries the socket first. Without an ack from there, HTTP decides its outcome.
 // A message's `cid` is its `Idempotency-Key`, so it is stored once, however often and from whichever tab it is sent.
 
 import type { SiteSchema } from '../../api/schemas.ts'
 import { isTemporary, type SiteApi } from '../../api/site-api.ts'
 import { ApiError, retryAfterMs } from '../../protocol/api.ts'
+import { SILENCE_MS } from '../../protocol/connection.ts'
 import type { Requests, ServerFrame } from '../../protocol/frames.ts'
+import type { SendRequest } from '../../protocol/session.ts'
+import { replyCid } from './reply-identity.ts'
 
 const PAUSE_MS_MIN = 200
 const PAUSE_MS_MAX = 5000
+/** A node closes a socket that sends one. */
+const UNPAIRED_SURROGATE = /\p{Cs}/u
 
 interface PendingSend {
   body: Requests['send']
   onAnswer: (frame: ServerFrame) => void
 }
 
+export interface SenderSocket {
+  /** The socket's device must be `HTTP_DEVICE`. */
+  request: SendRequest
+  isOwnLiveChat(): boolean
+}
+
 export class Sender {
   #api: SiteApi
   #session: string
+  #socket: SenderSocket
   /** The pending messages by `cid`, in the order in which they were written. */
   #waiting = new Map<string, PendingSend>()
   #isSending = false
   #resume = () => {}
 
-  constructor(api: SiteApi, session: string) {
+  constructor(api: SiteApi, session: string, socket: SenderSocket) {
     this.#api = api
     this.#session = session
+    this.#socket = socket
   }
 
   /**
@@ -44,7 +58,7 @@ export class Sender {
       const [next] = this.#waiting.entries()
       if (!next) break
       const [cid, { body }] = next
-      const response = await this.#send(body)
+      const response = (await this.#sendOverSocket(body)) ?? (await this.#post(body))
       if (response === 'retry') continue
       if (response) {
         const pending = this.#waiting.get(cid)
@@ -69,8 +83,27 @@ export class Sender {
     })
   }
 
+  /** Returns the ack, or null if the message does not suit the socket or gets no ack in time. */
+  async #sendOverSocket({ cid: key, n: _, session, ...body }: Requests['send']): Promise<ServerFrame | null> {
+    const { text, reply_to: __, ...others } = body
+    const isPlain = text && !UNPAIRED_SURROGATE.test(text) && Object.keys(others).length === 0
+    if (!isPlain || !this.#socket.isOwnLiveChat()) return null
+    const cid = await replyCid(this.#api.token, key, { ...body, text }).catch(() => null)
+    if (!cid) return null
+    return new Promise(resolve => {
+      const finish = ({ ack }: ServerFrame = {}) => {
+        clearTimeout(timer)
+        resolve(ack ? { ack: { ...ack, cid: key } } : null)
+      }
+      const timer = setTimeout(() => finish(), SILENCE_MS)
+      // It has no `n`, because numbered and unnumbered sends are not deduplicated against each other.
+      const unnumbered = { session, cid, ...body } as Requests['send']
+      if (!this.#socket.request('send', unnumbered, finish)) finish()
+    })
+  }
+
   /** Returns null if the outcome is unknown, and `retry` after waiting out a rate limit. */
-  async #send({ cid, n: _, session: __, email, ...body }: Requests['send']): Promise<ServerFrame | 'retry' | null> {
+  async #post({ cid, n: _, session: __, email, ...body }: Requests['send']): Promise<ServerFrame | 'retry' | null> {
     try {
       const path = `conversations/${this.#session}/${email ? 'emails' : 'events'}`
       const { seq, ts, text } = await this.#api.write<SiteSchema<'SentView'>>('POST', path, { ...body, ...email }, cid)

@@ -42,7 +42,7 @@ it('Enter sends the typed text while replies are suggested', async () => {
   await suggested(page).waitFor()
   await page.keyboard.press('ArrowDown')
   await page.keyboard.press('Enter')
-  await expect.poll(() => bodiesOf(page, '/events')).toContainEqual({ text: 'One moment' })
+  await expect.poll(() => bodiesOf(page, '/send')).toContainEqual({ text: 'One moment' })
   await expect.poll(() => suggested(page).count()).toBe(0)
 })
 

@@ -18,6 +18,7 @@ import type { LineView, ListFilter, Offer, Seat } from '../../protocol/agent-fra
 import type { BotRecord, Requests, SendBody, ServerFrame, SessionEvent } from '../../protocol/frames.ts'
 import type { Connect, TransportEvents } from '../../protocol/transport.ts'
 import { isTicket } from '../desk/ownership.ts'
+import { HTTP_DEVICE, replyCid } from '../desk/reply-identity.ts'
 import type { Ticket } from '../desk/tickets.ts'
 import type { SavedView } from '../desk/views.ts'
 import { FakeAssist } from './fake-assist.ts'
@@ -231,6 +232,7 @@ export class FakeSite {
 
   connect: Connect = (_, events) => {
     let isOpen = true
+    let device = ''
     const close = () => {
       isOpen = false
       this.#sockets.delete(events)
@@ -247,10 +249,13 @@ export class FakeSite {
       close,
       send: text => {
         if (this.isDown) return
-        const { id, hello, ping, inbox } = JSON.parse(text)
+        const { id, hello, ping, inbox, send } = JSON.parse(text)
         if (hello) {
+          device = hello.device
           this.#sockets.add(events)
           this.#welcome(id, hello, sendFrame)
+        } else if (send) {
+          setTimeout(() => isOpen && this.#handleSend(events, id, device, send), 1)
         } else if (ping) {
           for (const { session, seq } of ping.heads ?? []) {
             const events = this.#deferred.delete(session) ? this.sessions.get(session)?.events : undefined
@@ -264,6 +269,26 @@ export class FakeSite {
         } else sendFrame({ id, ok: {} })
       },
     }
+  }
+
+  #handleSend(socket: TransportEvents, id: number, device: string, { session, cid, ...body }: Requests['send']) {
+    if (this.isDown || this.#random() < this.faults.lostRequests) return
+    this.requests.push({ path: `${session}/send`, body })
+    // The sender gets the ack instead of the event.
+    this.#sockets.delete(socket)
+    const response = this.#once(`${device} ${cid}`, () =>
+      this.#respond('POST', `conversations/${session}/events`, new URLSearchParams(), body),
+    )
+    this.#sockets.add(socket)
+    if (this.#random() < this.faults.lostResponses) return
+    const ack = { session, cid, ...(response.body as object) }
+    socket.onFrame(JSON.stringify(response.status === 200 ? { id, ack } : { id, error: { code: 'forbidden' } }))
+  }
+
+  #once(key: string | null, respond: () => FakeResponse): FakeResponse {
+    const response = (key && this.#responses.get(key)) || respond()
+    if (key) this.#responses.set(key, response)
+    return response
   }
 
   #welcome(id: number, { resume = [], defer_tickets }: Requests['hello'], sendFrame: (frame: ServerFrame) => void) {
@@ -298,14 +323,20 @@ export class FakeSite {
     const path = url.pathname.replace(/^.*\/v1\//, '')
     await new Promise(resolve => setTimeout(resolve, 1))
     if (this.isDown || this.#random() < this.faults.lostRequests) throw new TypeError('no network')
-    const key = new Headers(init.headers).get('Idempotency-Key')
+    const headers = new Headers(init.headers)
     const body = typeof init.body === 'string' ? JSON.parse(init.body) : {}
+    let key = headers.get('Idempotency-Key')
+    if (key && body.text && path.endsWith('/events')) {
+      const token = headers.get('Authorization')?.replace('Bearer ', '') ?? ''
+      key = await replyCid(token, key, body).then(
+        cid => `${HTTP_DEVICE} ${cid}`,
+        () => key,
+      )
+    }
     this.requests.push({ path, body })
     this.urls.push(url)
     if (path.endsWith('/assist')) return this.assist.respond()
-    const known = key ? this.#responses.get(key) : undefined
-    const response = known ?? this.#respond(init.method ?? 'GET', path, url.searchParams, body)
-    if (key) this.#responses.set(key, response)
+    const response = this.#once(key, () => this.#respond(init.method ?? 'GET', path, url.searchParams, body))
     if (this.#random() < this.faults.lostResponses) throw new TypeError('the answer was lost')
     const text = response.body === undefined ? null : JSON.stringify(response.body)
     return new Response(text, { status: response.status, headers: { 'Content-Type': 'application/json' } })

@@ -184,7 +184,7 @@ async fn sign_in(addr: &str, token: &str, number: usize) -> anyhow::Result<(Stri
 
 impl Console {
     async fn connect(&self) -> anyhow::Result<Socket> {
-        let mut hello = json!({ "token": self.api.token, "device": "console", "resume": [] });
+        let mut hello = json!({ "token": self.api.token, "device": "rest", "resume": [] });
         if self.team.build == Build::Current {
             hello["defer_tickets"] = json!(true);
         }
@@ -259,6 +259,11 @@ impl Console {
         if frame["error"]["code"].as_str().is_some_and(|code| !["forbidden", "closed"].contains(&code)) {
             self.team.outcomes.record_error(&anyhow!("a console received {frame}"));
         }
+        // The ack of a reply replaces its event.
+        if let Some(session) = frame["ack"]["session"].as_str().map(str::to_owned) {
+            self.event_arrived.notify_one();
+            return self.spawn(tasks, async move |console| console.load_deadline(&session).await);
+        }
         let Some(event) = frame.get_mut("event").map(Value::take) else { return };
         let session = event["session"].as_str().unwrap_or_default().to_owned();
         self.event_arrived.notify_one();
@@ -324,6 +329,12 @@ impl Console {
         }
         for image in question["attachments"].as_array().into_iter().flatten() {
             self.api.get(image["url"].as_str().context("an attachment has no URL")?).await?;
+        }
+        if self.team.build == Build::Current {
+            // The `cid` has the length of the console's hash.
+            let reply = json!({ "session": session, "cid": format!("{seq:064x}"), "text": text });
+            self.frames.send(("send", reply)).await?;
+            return self.load_deadline(session).await;
         }
         let path = format!("/v1/conversations/{session}/events");
         let key = format!("{session}-{seq}");

@@ -20,6 +20,7 @@ mod notifications;
 mod presence;
 mod queue_positions;
 mod race;
+mod reply_paths;
 pub mod reports;
 mod reports_sla;
 mod scarce;

@@ -57,7 +57,8 @@ impl<'a> EventWriter<'a> {
         Ok(EventWriter { app, caller, key })
     }
 
-    /// The message ID that identifies a part when the request is retried.
+    /// The message ID that identifies a part when the request is retried. For a plain reply it is part of the protocol:
+    /// the console derives it too (`web/console/desk/reply-identity.ts`), to send the same message over its socket.
     fn cid(&self, part: &str) -> String {
         hex::encode(secrets::hash_token(&format!("{part}\n{}\n{}", hex::encode(self.caller.hash), self.key)))
     }

@@ -1,0 +1,1 @@
+import{ut as e}from"./admin-D_fDBFGV.js";var t=()=>e();export{t};

@@ -1,1 +1,0 @@
-import{ut as e}from"./admin-DMKFrYVU.js";var t=()=>e();export{t};
