@@ -7,6 +7,7 @@ import { Automations } from './automation/automations.tsx'
 import { Audit } from './data/audit.tsx'
 import { PersonMenu } from './people/person-menu.tsx'
 import { PersonSheet } from './people/person-sheet.tsx'
+import { TeamSheet } from './people/team-sheet.tsx'
 import { Canned } from './replies/canned.tsx'
 import { HoursSheet } from './routing/hours-sheet.tsx'
 import { loadAdminTranslator } from './words.ts'
@@ -15,6 +16,14 @@ const resources: Record<string, unknown> = {
   agents: { agents: [] },
   'agents?include_removed=true': { agents: [{ agent: 'a2', name: 'ada', role: 'admin' }] },
   desk: { teams: [], seats: [], rules: {} },
+  rules: { routes: [{ team: 't2' }, { team: 't1' }] },
+  automations: { automations: [{ name: 'Refunds', actions: [{ say: 'Hi' }, { transfer: { team: 't1' } }] }] },
+  macros: {
+    macros: [
+      { name: 'Escalate', actions: [{ transfer: { team: 't1' } }] },
+      { name: 'Tag', actions: [{ label: 't1' }] },
+    ],
+  },
 }
 const site = { role: 'owner', confirm: vi.fn(), write: vi.fn(), api: { write: vi.fn() }, refresh: vi.fn() }
 const act = (work: () => Promise<unknown>) => work()
@@ -114,4 +123,13 @@ it.each([
   const texts = site.confirm.mock.calls.map(([{ text }]) => text)
   expect(texts).toEqual(isAsked ? [expect.stringContaining('will stop working permanently: crm, shop')] : [])
   expect(site.api.write.mock.calls).toEqual(isAsked ? [] : [['PUT', 'agents/a2/role', { role }]])
+})
+
+it.each([
+  ['t1', 'need a new target: routing rule 2, the rule “Refunds”, and the macro “Escalate”.'],
+  ['t3', 'available to all agents.'],
+])('removing the team %s names what transfers to it', (team, ending) => {
+  const props: object = { team: { team, name: 'Returns' }, desk: resources.desk, people: [] }
+  labeled(TeamSheet(props as Parameters<typeof TeamSheet>[0]), 'Remove team')?.onClick()
+  expect(site.confirm.mock.lastCall?.[0].text.slice(-ending.length)).toBe(ending)
 })

@@ -53,7 +53,7 @@ async function factsOf(page: Page): Promise<Record<string, string>> {
   return Object.fromEntries(facts.map(({ name, value }) => [name, value]))
 }
 
-test('with email replies off, an away widget asks for an address but promises no email', async () => {
+test('with email replies off, an away widget shows the address but promises no email', async () => {
   const page = await openShop({ available: false, bot: false, email_replies: false })
   const panel = await openWidget(page)
   await panel.getByRole('heading', { name: "We're away right now" }).waitFor()
@@ -64,7 +64,11 @@ test('with email replies off, an away widget asks for an address but promises no
   await panel.getByLabel('Leave your email so we can reach you').fill('wren@mail.example')
   await panel.getByRole('button', { name: 'Save' }).click()
   await expect.poll(() => factsOf(page)).toMatchObject({ email: 'wren@mail.example' })
-  await expect.poll(() => panel.getByRole('log').textContent()).not.toMatch(/in line|wren@|Leave your email/)
+  await panel.getByText('Email: wren@mail.example').waitFor()
+  await panel.getByRole('button', { name: 'Change', exact: true }).waitFor()
+  await expect
+    .poll(() => panel.getByRole('log').textContent())
+    .not.toMatch(/in line|reply to|first email|Leave your email/)
   await panel.getByRole('button', { name: 'More', exact: true }).click()
   expect(await panel.getByRole('menuitem').allTextContents()).not.toContain('Email transcript')
 })

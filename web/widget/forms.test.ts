@@ -115,7 +115,8 @@ test.each([
   [{ isEmailConfirmed: true }, false],
   [{ isEmailLocked: true }, false],
 ])('a confirmation request is announced only for a typed address: %o', (known, isAnnounced) => {
-  const line = ReplyAddress({ state: state({ email: 'ada@a.example', ...known }), onChange: ignore })
+  const typed = state({ site: site({ emailsReplies: true }), email: 'ada@a.example', ...known })
+  const line = ReplyAddress({ state: typed, onChange: ignore })
   const hint = find(line, ({ props }) => String(props.children).startsWith('Our first email will ask you to confirm'))
   expect(hint !== undefined).toBe(isAnnounced)
 })

@@ -303,7 +303,8 @@ fn damaged_foreign_or_outdated_index_is_detected() {
     assert!(!is_damaged(OF));
     let meta = ends_with("meta.json");
     let text = std::fs::read_to_string(meta).unwrap();
-    std::fs::write(meta, text.replace("\\\"form\\\":3,", "\\\"form\\\":0,")).unwrap();
+    std::fs::write(meta, text.replace(&format!("\\\"form\\\":{},", crate::schema::FORMAT_VERSION), "\\\"form\\\":0,"))
+        .unwrap();
     assert!(is_damaged(OF), "the format version differs");
     std::fs::write(meta, "{").unwrap();
     assert!(is_damaged(OF), "the metadata is malformed");

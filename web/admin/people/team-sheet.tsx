@@ -1,10 +1,13 @@
 import { useState } from 'preact/hooks'
-import type { Person } from '../../api/types.ts'
+import type { MacroView, Person } from '../../api/types.ts'
 import { isSameName } from '../../ui/find-text.ts'
+import type { Rule } from '../automation/rule.ts'
 import { CheckboxGroup, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
+import { stepOf } from '../replies/step.ts'
+import type { Rules } from '../routing/rules.ts'
 import { allOrNothing } from '../site/all-or-nothing.ts'
-import { useSite } from '../site/use-site.ts'
+import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { type Desk, newTeamId, seatOf, type TeamSettings } from './people-data.ts'
 
@@ -24,6 +27,7 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
   const [draft, setDraft] = useState(team)
   const initial = desk.seats.filter(seat => seat.teams.includes(team.team)).map(({ agent }) => agent)
   const [members, setMembers] = useState<readonly string[]>(initial)
+  const removeWarning = useRemoveWarning(team.team)
   const change = (part: Partial<TeamSettings>) => setDraft({ ...draft, ...part })
   const save = () =>
     allOrNothing(site, ['desk'], async undo => {
@@ -46,7 +50,7 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
       }
     })
   const remove = async () => {
-    const question = { title: t('confirm.remove', { name: team.name }), text: t('team.remove_warning') }
+    const question = { title: t('confirm.remove', { name: team.name }), text: removeWarning }
     if (!(await site.confirm({ ...question, confirmLabel: t('action.remove'), cancelLabel: t('cancel') }))) return
     await site.write('DELETE', `teams/${team.team}`, undefined, { changes: ['desk', 'rules'] })
     onClose()
@@ -103,4 +107,22 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
       )}
     </Sheet>
   )
+}
+
+/** Says what removing a team does, and names the routing rules, automation rules and macros that transfer to it. */
+function useRemoveWarning(team: string): string {
+  const t = useWords()
+  const routes = useResource<Rules>(team ? 'rules' : null).value?.routes ?? []
+  const rules = useResource<{ automations: readonly Rule[] }>(team ? 'automations' : null).value?.automations ?? []
+  const macros = useResource<{ macros: readonly MacroView[] }>(team ? 'macros' : null).value?.macros ?? []
+  const transfersToTeam = ({ actions }: Rule | MacroView) =>
+    actions.map(stepOf).some(({ kind, text }) => kind === 'transfer' && text === team)
+  const users = [
+    ...routes.flatMap((route, index) => (route.team === team ? [t('team.used_by_route', { n: index + 1 })] : [])),
+    ...rules.filter(transfersToTeam).map(({ name }) => t('team.used_by_automations', { name })),
+    ...macros.filter(transfersToTeam).map(({ name }) => t('team.used_by_macros', { name })),
+  ]
+  const warning = t('team.remove_warning')
+  if (users.length === 0) return warning
+  return t('team.remove_used', { warning, users: new Intl.ListFormat(t.locale).format(users) })
 }

@@ -24,6 +24,19 @@ it.each([
     'Fern deleted the team “Returns”',
     'Fern 删除了团队“Returns”',
   ],
+  ['POST /v1/agents/password', {}, 'Fern used a password link', 'Fern 使用了密码链接'],
+  [
+    'POST /v1/agents/password',
+    { phase: 'single' },
+    'Fern signed in with their new password',
+    'Fern 登录了站点（新密码）',
+  ],
+  [
+    'PUT /v1/seats/a2',
+    {},
+    'Fern saved the teams, skills or capacity of “Moss”',
+    'Fern 保存了“Moss”的团队、技能或接待上限',
+  ],
   ['POST /v1/setup', {}, 'Fern set up the site', 'Fern 设置了站点'],
   ['POST /v1/agents/login/code?setup=totp', {}, 'Fern set up an authenticator app', 'Fern 设置了身份验证器'],
   ['PUT /v1/knowledge?file=a&dry_run=true', {}, 'Fern previewed knowledge base entries', 'Fern 预览了知识库条目'],
@@ -71,11 +84,15 @@ it.each([
     'Teams: none → Sales; Enabled: yes → no',
     '团队：无 → Sales; 启用：是 → 否',
   ],
+  ['{"actions.1.transfer.team":[null,"t2"]}', 'Transfer to team: Sales', '转接给团队：Sales'],
+  ['{"actions.0.transfer.agent":["a1","a2"]}', 'Transfer to teammate: Fern → Moss', '转接给成员：Fern → Moss'],
   ['{"url":[],"helps":[null,false]}', 'url: changed', 'url：已修改'],
   ['to m***@home.example', '', ''],
 ])('describes the changes %s', (changes, ...expected) => {
   const entry = { target: `/v1/settings ${changes}` } as Entry
-  const describe = (language: string) => describeChanges(entry, (_, id) => NAMES[id], language).join('; ')
+  const nameOf = (kind: string, id: string) =>
+    kind === (id.startsWith('t') ? 'team' : 'agent') ? NAMES[id] : undefined
+  const describe = (language: string) => describeChanges(entry, nameOf, language).join('; ')
   expect(['en', 'zh-CN'].map(describe)).toEqual(expected)
 })
 

@@ -28,6 +28,7 @@ const LABELS: Readonly<Record<string, readonly [string, string]>> = {
   rejected: ['Rejected', '拒绝'],
   require_second_factor: ['Require a second factor', '要求两步验证'],
   retention_days: ['Retention (days)', '保留天数'],
+  revoked: ['Revoked API keys', '已撤销的 API 密钥'],
   role: ['Role', '角色'],
   scopes: ['Permissions', '权限'],
   setting: ['Value', '值'],
@@ -36,6 +37,8 @@ const LABELS: Readonly<Record<string, readonly [string, string]>> = {
   team: ['Team', '团队'],
   teams: ['Teams', '团队'],
   text: ['Text', '内容'],
+  'transfer.agent': ['Transfer to teammate', '转接给成员'],
+  'transfer.team': ['Transfer to team', '转接给团队'],
   word: ['Word', '词语'],
 }
 const WORDS = {
@@ -61,6 +64,9 @@ export function splitTarget(target: string): { request: string; changes: Changes
   return { request: target, changes: {} }
 }
 
+/** The last part of a field's path says what its ID refers to, as in `actions.1.transfer.team` or `teams.0`. */
+const kindOf = (field: string) => /(?:^|\.)(team|agent)s?(?:\.\d+)?$/.exec(field)?.[1] ?? field
+
 /** Returns one text for each changed field, such as "Role: agent → admin". */
 export function describeChanges({ target }: { target: string }, nameOf: NameOf, language: string): string[] {
   const isChinese = language === 'zh-CN'
@@ -71,7 +77,7 @@ export function describeChanges({ target }: { target: string }, nameOf: NameOf, 
     if (value === null || value === '') return words.none
     if (typeof value !== 'string') return JSON.stringify(value)
     if (field === 'role') return (isChinese && ROLES[value]) || value
-    return sanitizeName(nameOf(field === 'teams' ? 'team' : field, value) ?? value)
+    return sanitizeName(nameOf(kindOf(field), value) ?? value)
   }
   // A switch that is off in something new or removed has not changed.
   const isNews = (pair: readonly unknown[]) => !(pair.includes(null) && pair.includes(false))
@@ -79,6 +85,7 @@ export function describeChanges({ target }: { target: string }, nameOf: NameOf, 
     .filter(([, pair]) => isNews(pair))
     .map(([field, pair]) => {
       const values = (pair[0] === null ? pair.slice(1) : pair).map(value => show(field, value))
-      return `${LABELS[field]?.[isChinese ? 1 : 0] ?? field}${words.colon}${values.join(' → ') || words.changed}`
+      const label = LABELS[field.replace(/^actions\.\d+\.(?=transfer\.)/, '')]?.[isChinese ? 1 : 0] ?? field
+      return `${label}${words.colon}${values.join(' → ') || words.changed}`
     })
 }

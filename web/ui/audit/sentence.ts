@@ -11,6 +11,7 @@ export type Outcome = 'done' | 'denied' | 'failed' | 'unknown'
 type Words = ReturnType<typeof useSharedWords>
 
 const DEFAULT_VERBS: Readonly<Record<string, Verb>> = { GET: 'view', PUT: 'save', DELETE: 'delete' }
+const LINK_SIGN_IN: Subject = ['with their new password', '站点（新密码）', { POST: 'sign in' }]
 const isVariable = (segment: string) => segment === '*' || segment.startsWith('{')
 const specificity = (pattern: readonly string[]) => 10 * pattern.length - pattern.filter(isVariable).length
 const ROUTES = Object.entries<Record<string, Subject>>(SUBJECTS)
@@ -92,7 +93,9 @@ export function sentenceOf(entry: Entry, nameOf: NameOf, t: Words): string {
       who,
       request: `${entry.method} ${sanitizeName(decode(splitTarget(entry.target).request))}`.trim(),
     })
-  const [en, zhCN, verbs] = route.subject
+  // The use of a link has a start and an end entry. The single entry on the same route is the sign-in that follows.
+  const isLinkSignIn = outcomeOf(entry) === 'done' && entry.phase !== 'done' && entry.target === '/v1/agents/password'
+  const [en, zhCN, verbs] = isLinkSignIn ? LINK_SIGN_IN : route.subject
   // An unknown route below a known one does not delete or save the whole subject.
   const fallback = entry.method === 'GET' ? 'view' : 'change'
   const usual = (route.isExact && (verbs?.[entry.method] ?? DEFAULT_VERBS[entry.method])) || fallback

@@ -91,7 +91,7 @@ export const SUBJECTS = {
     'agents/{agent}/picture': ['the picture of {name}', '{name}的头像', { PUT: 'change' }],
     'me/profile': ['their display name', '自己的显示名称', { PUT: 'change' }],
     'me/picture': ['their picture', '自己的头像', { PUT: 'change' }],
-    'seats/{agent}': ['the teams, skills or capacity of {name}', '{name}的团队、技能或接待上限', { PUT: 'change' }],
+    'seats/{agent}': ['the teams, skills or capacity of {name}', '{name}的团队、技能或接待上限'],
     'seats/{agent}/out-of-office': [
       'the out-of-office status of {name}',
       '{name}的休假状态',

@@ -155,7 +155,7 @@ export const adminBotsEn = {
   'bot_test.reason_llm': "the LLM can't help",
   'bot_test.reason_disabled': "it's disabled",
   'bot_test.reason_needs_agent': 'only an agent can handle this',
-  'bot_test.reason_taken_over': 'an agent took over',
+  'bot_test.reason_taken_over': 'the conversation was taken over or transferred',
   'bot_test.entries': 'Entries',
   'bot_test.llm_error': 'The LLM was skipped or failed.',
   'replay.open': 'Replay questions',

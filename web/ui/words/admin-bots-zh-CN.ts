@@ -148,7 +148,7 @@ export const adminBotsZhCN: Readonly<Record<keyof typeof adminBotsEn, Word>> = {
   'bot_test.reason_llm': '大模型无法解答',
   'bot_test.reason_disabled': '机器人已停用',
   'bot_test.reason_needs_agent': '需要人工客服处理',
-  'bot_test.reason_taken_over': '客服已接管',
+  'bot_test.reason_taken_over': '对话已被接管或转接',
   'bot_test.entries': '条目',
   'bot_test.llm_error': '大模型被跳过或调用失败。',
   'replay.open': '回放问题',

@@ -310,6 +310,10 @@ export const adminEn = {
   'team.receives_unrouted': 'Receive conversations that no rule assigns to a team',
   'team.takes_overflow': 'Take overflow from teams with no available agents',
   'team.remove': 'Remove team',
+  'team.remove_used': '{warning} These send conversations to this team and need a new target: {users}.',
+  'team.used_by_route': 'routing rule {n}',
+  'team.used_by_automations': 'the rule “{name}”',
+  'team.used_by_macros': 'the macro “{name}”',
   'team.remove_warning': 'Its members keep their accounts. Conversations in its queue become available to all agents.',
 
   'routing.title': 'Routing rules',

@@ -296,6 +296,10 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'team.receives_unrouted': '接待规则未指定团队的对话',
   'team.takes_overflow': '其他团队无空闲客服时，承接溢出对话',
   'team.remove': '删除团队',
+  'team.remove_used': '{warning}。以下设置会把对话转给该团队，需要另选目标：{users}',
+  'team.used_by_route': '分配规则 {n}',
+  'team.used_by_automations': '自动化规则“{name}”',
+  'team.used_by_macros': '快捷操作“{name}”',
   'team.remove_warning': '团队成员的账号不受影响，该团队排队中的对话将在所有客服之间分配',
 
   'routing.title': '分配规则',

@@ -15,7 +15,7 @@ export const conversationPartsEn = {
   'handoff.llm': "The LLM couldn't help",
   'handoff.disabled': 'The bot was turned off',
   'handoff.needs_agent': 'Only an agent can handle this',
-  'handoff.taken_over': 'An agent took over',
+  'handoff.taken_over': 'The conversation was taken over or transferred',
 
   'conversation_header.due': 'Due in {time}',
   'conversation_header.deadline': 'Reply due {time}',

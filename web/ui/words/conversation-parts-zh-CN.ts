@@ -16,7 +16,7 @@ export const conversationPartsZhCN: Record<keyof typeof conversationPartsEn, str
   'handoff.llm': '大模型无法解答',
   'handoff.disabled': '机器人已停用',
   'handoff.needs_agent': '需要人工客服处理',
-  'handoff.taken_over': '客服已接管',
+  'handoff.taken_over': '对话已被接管或转接',
 
   'conversation_header.due': '剩余 {time}',
   'conversation_header.deadline': '{time} 前回复',

@@ -113,7 +113,7 @@ export const dialogsZhCN: Record<keyof typeof dialogsEn, Word> = {
   'personal_reply.save_failed': '保存失败。如果快捷回复过多，请删除一些后重试',
 
   'profile_email.label': '邮箱',
-  'profile_email.hint': '用于找回密码，访客不可见',
+  'profile_email.hint': '用于找回密码，以及识别你发送或转发的邮件，访客不可见',
   'profile_email.inactive': '邮件找回密码尚未生效。请联系管理员检查邮件设置，然后重新保存邮箱',
   'profile_email.password': '输入密码以确认',
   'profile_email.save': '保存邮箱',

@@ -86,13 +86,15 @@ export function ReplyAddress({ state, onChange }: { state: ChatState; onChange: 
   const words = conversationWords(t)
   return (
     <p class="reply-address">
-      {t('away.thanks', { email: state.email ?? '' })}{' '}
+      {state.site.emailsReplies ? t('away.thanks', { email: state.email ?? '' }) : `${t('form.email')}: ${state.email}`}{' '}
       {canChangeEmail(state) && (
         <button type="button" title={words.changeEmail} onClick={onChange}>
           {words.change}
         </button>
       )}
-      {canChangeEmail(state) && !state.isEmailConfirmed && <span>{words.confirmsFirst}</span>}
+      {state.site.emailsReplies && canChangeEmail(state) && !state.isEmailConfirmed && (
+        <span>{words.confirmsFirst}</span>
+      )}
     </p>
   )
 }

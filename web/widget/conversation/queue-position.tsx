@@ -6,7 +6,7 @@ import { useTranslator } from '../../ui/translator.ts'
 import type { Translator } from '../../ui/words.ts'
 import { isUnstaffed } from '../availability.ts'
 import { describeOpening } from '../opening.ts'
-import { EmailRequest, needsEmail, ReplyAddress } from './email-request.tsx'
+import { canChangeEmail, EmailRequest, needsEmail, ReplyAddress } from './email-request.tsx'
 import './queue-position.css'
 
 const DOTS_AHEAD_MAX = 5
@@ -35,7 +35,8 @@ export function QueuePosition(props: QueuePositionProps) {
     ? queue.opens !== null || (site.isAvailable === false && queue.position > 0)
     : isUnstaffed(site)
   const isEmailWanted = isClosed || isLongWait
-  const promisesEmail = isEmailWanted && !!email && site.emailsReplies === true
+  // An address that the visitor has typed is always shown, so that they can notice a typo.
+  const showsAddress = isEmailWanted && !!email && (site.emailsReplies === true || canChangeEmail(state))
   const dotsAhead = Math.min((queue?.position ?? 1) - 1, DOTS_AHEAD_MAX)
   return (
     // A bot may be about to answer, so the card appears after a short delay unless the position is known.
@@ -59,8 +60,8 @@ export function QueuePosition(props: QueuePositionProps) {
         <div>
           <strong>{isClosed ? describeOpening(queue?.opens ?? site.opens, t) : describePosition(queue, t)}</strong>
           {!isClosed && queue?.waitMs && queue.position > 0 && <p>{t('queue.wait', { n: minutesOf(queue.waitMs) })}</p>}
-          {promisesEmail && <ReplyAddress state={state} onChange={onChangeEmail} />}
-          {isClosed && !promisesEmail && <p>{t('away.thanks_here')}</p>}
+          {isClosed && !(showsAddress && site.emailsReplies) && <p>{t('away.thanks_here')}</p>}
+          {showsAddress && <ReplyAddress state={state} onChange={onChangeEmail} />}
           {!isClosed && hasDelivered && <p>{t('queue.leave')}</p>}
         </div>
       </div>

@@ -97,6 +97,7 @@ async fn invited_owner_takes_over_and_the_log_has_the_values() -> anyhow::Result
     ensure!(call_any(&cluster, &key, "GET", "/v1/me", None).await?.status == 401);
     // The audit page names a leaver by joining these two lists.
     let log = call_ok(&cluster, &admin, "GET", "/v1/audit", None).await?;
+    ensure!(log.to_string().contains(r#"\"revoked\":[null,\"crm\"]"#), "{log}");
     ensure!(
         log["entries"].as_array().context("no entries")?.iter().any(|entry| entry["who"] == format!("agent:{olga}"))
     );

@@ -53,6 +53,12 @@ async fn people_who_share_a_phone_stay_apart(shop: &Shop) -> anyhow::Result<()> 
         let imported = shop.put("/v1/customers", rows.clone()).await?;
         ensure!(imported == json!({ "imported": 4, "rejected": [], "shared_phones": [0, 2, 3] }), "{imported}");
     }
+    let logged_counts = async || {
+        let log = shop.get("/v1/audit?limit=200").await.ok()?;
+        let target = r#"/v1/customers {"imported":[null,4],"rejected":[null,0]}"#;
+        log["entries"].as_array()?.iter().any(|entry| entry["target"] == target).then_some(())
+    };
+    wait::until("the audit log has the import's counts", DEFAULT_TIMEOUT, logged_counts).await?;
     shop.post("/v1/customers", json!({ "name": "tom intern", "phone": switchboard, "email": "tom@corp.example" }))
         .await?;
     let found = shop.get("/v1/customers?q=14155550100").await?;

@@ -143,13 +143,22 @@ pub async fn change(app: &App, agent: AgentId, by: ChangedBy, change: AccountCha
         AgentView::of(state, agent).map(|view| json!({ "role": view.role, "suspended": view.suspended }))
     };
     let before = read_meta(app, access)?;
+    let keys = read_meta(app, |state| names_of_keys(state, agent))?;
     propose(app, MetaCommand::ChangeAccount { agent, by, change }).await?;
     changes::record(&before, &read_meta(app, access)?);
+    if read_meta(app, |state| names_of_keys(state, agent))?.is_empty() {
+        changes::record(&(), &json!({ "revoked": keys.join(", ") }));
+    }
     // The change must not depend on other shards. `leftovers` tries again.
     if may_lose_ownership && let Err(problem) = Box::pin(hand_over_snoozed(app, agent, by)).await {
         tracing::warn!(%agent, reason = problem.detail, "failed to hand over an agent's snoozed conversations");
     }
     Ok(())
+}
+
+/// The names of the API keys that an agent has created.
+fn names_of_keys(state: &MetaState, agent: AgentId) -> Vec<String> {
+    state.api_keys.values().filter(|row| row.creator() == Some(agent)).map(|row| row.name.clone()).collect()
 }
 
 pub(super) fn check_not_removed(app: &App, agent: AgentId) -> Result<(), Problem> {

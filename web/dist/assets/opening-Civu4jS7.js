@@ -1,1 +1,0 @@
-import{n as e}from"./rolldown-runtime-BLXQ4ufn.js";import{n as t}from"./times-CC-4SnsQ.js";import{x as n}from"./widget-D3swO8_V.js";var r=e({Opening:()=>a,describeOpening:()=>i});function i(e,n){if(!e)return n(`away.now`);let{day:r,clock:i}=t(n.locale);return n(`away.until`,{day:r(e),time:i(e)})}var a=({opens:e})=>i(e,n());export{r as n,i as t};

@@ -1,0 +1,1 @@
+import{ut as e}from"./admin-BZDzd7tK.js";var t=()=>e();export{t};

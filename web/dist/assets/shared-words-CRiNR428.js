@@ -1,1 +1,0 @@
-import{ut as e}from"./admin-D_fDBFGV.js";var t=()=>e();export{t};
