@@ -120,7 +120,8 @@ export const dialogsEn = {
   'personal_reply.save_failed': "Couldn't save this change. If you have many replies, delete some and try again.",
 
   'profile_email.label': 'Email address',
-  'profile_email.hint': "Used to reset your password, and to recognize emails that you send or forward to a mailbox. Visitors don't see it.",
+  'profile_email.hint':
+    "Used to reset your password, and to recognize emails that you send or forward to a mailbox. Visitors don't see it.",
   'profile_email.inactive':
     "Password reset by email isn't active. Ask an admin to check the email settings, then save the address again.",
   'profile_email.password': 'Confirm with your password',
