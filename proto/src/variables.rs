@@ -1,6 +1,8 @@
 //! Replaces variables such as `{{visitor.name}}` and `{{agent.name|our team}}` in the texts of a site.
 //! Invariant: a value is inserted as it is; variables in it are not replaced.
 
+use std::convert::Infallible;
+
 /// The variable for the number of a conversation.
 pub const TICKET_NUMBER: &str = "ticket.number";
 /// The maximum length of a variable's name with its fallback, in bytes. Anything longer is ordinary text.
@@ -13,20 +15,8 @@ pub fn fill(text: &str, value: impl Fn(&str) -> Option<String>) -> String {
 
 /// Like [`fill`]. A variable with neither a value nor a fallback becomes its `default`.
 pub fn fill_or(text: &str, value: impl Fn(&str) -> Option<String>, default: impl Fn(&str) -> Option<String>) -> String {
-    let mut out = String::with_capacity(text.len());
-    let mut rest = text;
-    while let Some((before, variable, after)) = split_at_variable(rest) {
-        out.push_str(before);
-        let (name, fallback) = variable.split_once('|').unwrap_or((variable, ""));
-        match value(name.trim()).filter(|value| !value.is_empty()) {
-            Some(value) => out.push_str(&value),
-            None if fallback.trim().is_empty() => out.extend(default(name.trim())),
-            None => out.push_str(fallback.trim()),
-        }
-        rest = after;
-    }
-    out.push_str(rest);
-    out
+    let Ok(filled) = replace(text, value, |gap| Ok::<_, Infallible>(default(gap.name).unwrap_or_default()));
+    filled
 }
 
 /// Fills in a reply that a person sends. `{{agent.name}}` without a value or fallback is the value of `{{site}}`. An unknown
@@ -34,31 +24,15 @@ pub fn fill_or(text: &str, value: impl Fn(&str) -> Option<String>, default: impl
 /// # Errors
 /// The name of the first variable that has no value and no fallback, not even an empty one. Do not send the text.
 pub fn fill_reply(text: &str, value: impl Fn(&str) -> Option<String>) -> Result<String, &str> {
-    let mut out = String::with_capacity(text.len());
-    let mut rest = text;
-    let mut backticks = 0;
-    while let Some((before, variable, after)) = split_at_variable(rest) {
-        out.push_str(before);
-        backticks += before.matches('`').count();
-        let (name, fallback) = variable.split_once('|').unwrap_or((variable, ""));
-        let name = name.trim();
-        let found = value(name).filter(|found| !found.is_empty());
-        let found = found.or_else(|| Some(fallback.trim().to_owned()).filter(|fallback| !fallback.is_empty()));
-        match found.or_else(|| if name == "agent.name" { value("site") } else { None }) {
-            Some(found) => out.push_str(&found),
-            None if variable.contains('|') => {}
-            None if backticks % 2 == 1 && after.contains('`') && !is_known(name) => out.extend(["{{", variable, "}}"]),
-            None => return Err(name),
+    replace(text, &value, |Gap { name, variable, is_in_code }| {
+        let site = if name == "agent.name" { value("site") } else { None };
+        match site {
+            Some(site) => Ok(site),
+            None if variable.contains('|') => Ok(String::new()),
+            None if is_in_code && !is_known(name) => Ok(["{{", variable, "}}"].concat()),
+            None => Err(name),
         }
-        rest = after;
-    }
-    out.push_str(rest);
-    Ok(out)
-}
-
-/// Whether filling in the text can need the site's name.
-pub fn needs_site(text: &str) -> bool {
-    names(text).any(|name| matches!(name, "site" | "agent.name"))
+    })
 }
 
 /// Whether canned replies, macros and rules fill in this variable. Page data can have any name.
@@ -85,6 +59,42 @@ pub fn names(text: &str) -> impl Iterator<Item = &str> {
 /// The names of the variables that have no fallback, not even an empty one.
 pub fn without_fallback(text: &str) -> impl Iterator<Item = &str> {
     with_fallbacks(text).filter(|variable| !variable.contains('|'))
+}
+
+/// A variable whose value and fallback are both missing or empty.
+struct Gap<'a> {
+    name: &'a str,
+    /// The text between its braces.
+    variable: &'a str,
+    is_in_code: bool,
+}
+
+/// Replaces each variable by its value, or else its fallback, or else the result of `fill_gap`.
+fn replace<'a, E>(
+    text: &'a str,
+    value: impl Fn(&str) -> Option<String>,
+    fill_gap: impl Fn(Gap<'a>) -> Result<String, E>,
+) -> Result<String, E> {
+    let mut out = String::with_capacity(text.len());
+    let mut rest = text;
+    let mut backticks = 0;
+    while let Some((before, variable, after)) = split_at_variable(rest) {
+        out.push_str(before);
+        backticks += before.matches('`').count();
+        let (name, fallback) = variable.split_once('|').unwrap_or((variable, ""));
+        let name = name.trim();
+        match value(name).filter(|found| !found.is_empty()) {
+            Some(found) => out.push_str(&found),
+            None if fallback.trim().is_empty() => {
+                let is_in_code = backticks % 2 == 1 && after.contains('`');
+                out.push_str(&fill_gap(Gap { name, variable, is_in_code })?);
+            }
+            None => out.push_str(fallback.trim()),
+        }
+        rest = after;
+    }
+    out.push_str(rest);
+    Ok(out)
 }
 
 fn with_fallbacks(text: &str) -> impl Iterator<Item = &str> {
@@ -172,7 +182,6 @@ mod tests {
     fn agent_without_a_name_replies_as_the_site() {
         let site = |name: &str| (name == "site").then(|| "Shop".to_owned());
         assert_eq!(fill_reply("{{agent.name}}, {{agent.name|we}}", site), Ok("Shop, we".to_owned()));
-        assert!(needs_site("{{agent.name}}") && !needs_site("Our site, {{visitor.site}}"));
     }
 
     #[test]

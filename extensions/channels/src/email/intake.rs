@@ -22,7 +22,7 @@ use super::placement::{
     pin_of, relink,
 };
 use super::reply_body::{Content, readable_text};
-use super::thread::{Thread, forwarded_subject};
+use super::thread::Thread;
 use crate::admission::{MAYBE_ERASED_TEXT, remember_left_out, visitor_of};
 use crate::inbound::{self, Outcome};
 use crate::{Account, LeftOut, Reason, Sender};
@@ -246,7 +246,7 @@ impl<H: Host> Intake<'_, H> {
         placement: &Placement<'_>,
     ) -> Result<Arrival, Error> {
         let (host, account, cid) = (self.host, self.account, message_cid(&admitted.email.id, 0));
-        let (mut subject, mut headers) = match Box::pin(self.mask(&mut admitted, own.visitor)).await {
+        let (subject, mut headers) = match Box::pin(self.mask(&mut admitted, own.visitor)).await {
             Err(error) if !error.is_temporary() && place.state.earlier.is_some() => {
                 return Ok(known_arrival(&place, &cid));
             }
@@ -254,9 +254,6 @@ impl<H: Host> Intake<'_, H> {
         };
         let Admitted { email, content, events, has_text, is_exempt } = *admitted;
         let customer = Box::pin(Customer::choose(host, account, &place, &contact.address, &email, &content)).await?;
-        if matches!(customer, Customer::Offered(_)) {
-            subject = forwarded_subject(&subject);
-        }
         let (mut place, is_flood) = Box::pin(placement.pin(host, place, customer.session(account))).await?;
         Box::pin(customer.open(host, account, &mut place, &subject, placement.pins[0], &cid)).await?;
         let (session, id, authserv) = (place.visitor.session, email.id.as_str(), account.get("trusted_authserv"));

@@ -364,13 +364,29 @@ fn teammate_is_the_customer_of_an_internal_request_or_a_failed_email() {
 }
 
 #[test]
-fn customer_of_a_teammates_forward_gets_their_own_subject() {
-    let desk = Desk::with_open_threads();
-    let raw =
-        format!("From: {BEN}\r\nTo: {MAILBOX}\r\nSubject: Fwd: Re: Rug\r\n\r\nYours\r\n\r\nFrom: {MIA}\r\n\r\nHi");
-    let thread = desk.receive(Incoming::read(raw.into()).unwrap());
-    desk.give_to(thread, Vec::new(), MIA).unwrap();
-    assert_eq!(desk.email_state(thread).subject, "Rug");
+fn reply_has_no_forward_prefix_whoever_forwarded_the_email() {
+    // A teammate, a colleague whose address is unknown, and the customer herself.
+    for from in [BEN, NOA, MIA] {
+        for (subject, expected) in [
+            ("Fwd: Re: Rug", "Re: Rug"),
+            ("RE: FW: Rug: torn", "Re: Rug: torn"),
+            ("转发：Rug", "Re: Rug"),
+            ("Fwd:", "Re:"),
+            ("Forwarder: late", "Re: Forwarder: late"),
+        ] {
+            let desk = Desk::with_open_threads();
+            let head = format!("From: {from}\r\nTo: {MAILBOX}\r\nSubject: {subject}\r\nMessage-ID: <1@example.org>");
+            let raw = format!("{head}\r\n\r\nYours\r\n\r\nFrom: {MIA}\r\n\r\nHi");
+            let thread = desk.receive(Incoming::read(raw.into()).unwrap());
+            if from != MIA {
+                desk.give_to(thread, Vec::new(), MIA).unwrap();
+            }
+            let (sent, recipients, _) = desk.reply(thread, "rest");
+            assert_eq!(recipients, [MIA], "{from}");
+            assert!(sent.contains(&format!("Subject: {expected}\r\n")), "{from}: {sent}");
+            assert!(sent.contains("In-Reply-To: <1@example.org>"), "{from}: {sent}");
+        }
+    }
 }
 
 #[test]

@@ -10,7 +10,7 @@ use super::headers::{address, one_line};
 use super::outgoing_files::{self, FILES_BYTES_MAX, link_label, split_by_size};
 use super::quote::Quote;
 use super::safe_html::escape;
-use super::thread::Thread;
+use super::thread::{Thread, reply_subject};
 use crate::outbound::{content_of, trim_keeping_indent};
 use crate::{Account, Body, Failure, OutboundFile, Part};
 use chat::{AutomaticText, ChannelWork, ReplyHeaders};
@@ -268,8 +268,7 @@ impl Batch {
             _ if headers.omits_subject => name.clone(),
             (true, "") => name.clone(),
             (true, subject) => subject.to_owned(),
-            (false, "") => "Re:".to_owned(),
-            (false, subject) => format!("Re: {}", super::thread::without_prefixes(subject)),
+            (false, subject) => reply_subject(subject),
         };
         let mut builder = Message::builder()
             .from(Mailbox::new(Some(name.clone()).filter(|name| !name.is_empty()), from.clone()))

@@ -60,9 +60,11 @@ pub fn without_prefixes(subject: &str) -> String {
     without(subject, &PREFIXES)
 }
 
-/// The subject of the email that a forward contains.
-pub(super) fn forwarded_subject(subject: &str) -> String {
-    without(subject, &[PREFIXES.as_slice(), FORWARD_PREFIXES.as_slice()].concat())
+/// The subject of a reply: one `Re:` replaces all prefixes, also those of a forward, which the recipient may never have
+/// seen. Mail clients ignore both kinds when they group a thread.
+pub(super) fn reply_subject(subject: &str) -> String {
+    let topic = without(subject, &[PREFIXES.as_slice(), FORWARD_PREFIXES.as_slice()].concat());
+    format!("Re: {topic}").trim_end().to_owned()
 }
 
 fn without(mut subject: &str, prefixes: &[&str]) -> String {

@@ -318,7 +318,8 @@ async fn read_values(
         number = numbers.get(&(view.session, view.conversations)).copied();
     }
     let mut site = None;
-    if variables::needs_site(text) {
+    // An agent without a display name writes as the site.
+    if variables::names(text).any(|name| matches!(name, "site" | "agent.name")) {
         let node = app.cluster.clone();
         let id = caller.site;
         let name = app.on_cluster_runtime(async move { public_name(&node, id).await }).await.flatten();
