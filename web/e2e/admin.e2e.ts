@@ -232,6 +232,14 @@ test('keys are shown once, and can be revoked', async () => {
   await until('the key is refused', 10_000, async () => (await requestWithKey()).status === 401)
 })
 
+test('the search leads an import of customers to the console', async () => {
+  await page.keyboard.press('Control+k')
+  await page.getByRole('combobox', { name: 'Search settings' }).fill('import customers')
+  await expect.poll(() => dialog().getByRole('option').first().textContent()).toContain('Import customers')
+  await page.keyboard.press('Escape')
+  await dialog().waitFor({ state: 'detached' })
+})
+
 test('the search opens a page by keyword, and sign-in durations keep other settings', async () => {
   const before = await get('settings')
   await page.keyboard.press('Control+k')

@@ -1,4 +1,5 @@
 // The admin pages offer only what a node allows the user's role to do.
+import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { groupsFor } from '../admin/sections.ts'
 import { adminBotsEn } from '../ui/words/admin-bots-en.ts'
@@ -43,6 +44,34 @@ test('a password link is offered only for a lower role, or an invited peer', asy
       .toBe(links)
     await page.keyboard.press('Escape')
   }
+})
+
+async function invite(page: Page, name: string, role: string) {
+  await page.getByRole('button', { name: 'Invite teammate' }).click()
+  await page.getByRole('dialog').getByLabel('Username').fill(name)
+  await page.getByRole('dialog').getByLabel('Role').selectOption(role)
+  await page.getByRole('button', { name: 'Create invite link' }).click()
+}
+
+test('an owner invites an owner, and the audit log shows one action', async () => {
+  const page = await site.logIn('/desk/admin/#people')
+  await invite(page, 'otto', 'owner')
+  await expect.poll(() => page.getByRole('dialog').last().innerText()).toContain('Password link for otto')
+  await page.getByRole('button', { name: 'Done' }).click()
+  await page.goto(`${site.base}admin/#audit`)
+  const rows = page.locator('.audit li').filter({ hasText: 'otto' })
+  await expect.poll(() => rows.allInnerTexts()).toEqual([expect.stringMatching(/invited the teammate.*Role: Owner/s)])
+  await rows.locator('summary').click()
+  await rows.getByText('created a password link for “otto”').waitFor()
+})
+
+test('an invitation that fails leaves no account', async () => {
+  const page = await site.logIn('/desk/admin/#people')
+  await page.route('**/v1/agents/*/link', route => route.fulfill({ status: 422, json: { detail: 'refused' } }))
+  await invite(page, 'uma', 'agent')
+  await page.getByRole('dialog').getByRole('alert').waitFor()
+  const { agents } = await site.api<{ agents: { name: string }[] }>('GET', 'agents')
+  expect(agents.map(({ name }) => name)).not.toContain('uma')
 })
 
 test.each([

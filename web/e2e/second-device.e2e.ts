@@ -171,7 +171,6 @@ test('a visitor corrects their address on a phone, and page data does not replac
   await panel.getByRole('button', { name: 'Save' }).click()
   await panel.getByText("We'll reply to ada@example.com").waitFor()
   await sessionWith('ada@example.com')
-  await phone.setViewportSize({ width: 1280, height: 720 })
 
   await phone.reload()
   await phone.evaluate(`$everdesk.push(['update', { facts: { email: 'page@example.org' } }])`)

@@ -21,7 +21,8 @@ afterAll(async () => {
 
 async function receive(id: string, from: string, ...more: string[]): Promise<string> {
   const { key } = await site.api<{ key: string }>('POST', 'keys', { name: id, scopes: ['mail:receive'] })
-  const head = [`From: ${from}`, `To: ${MAILBOX}`, 'Subject: Price', `Message-ID: <${id}@example.org>`, ...more]
+  const subject = more.some(line => line.startsWith('Subject:')) ? [] : ['Subject: Price']
+  const head = [`From: ${from}`, `To: ${MAILBOX}`, ...subject, `Message-ID: <${id}@example.org>`, ...more]
   const headers = { Authorization: `Bearer ${key}`, 'Content-Type': 'message/rfc822' }
   const body = [...head, '', `Question ${id}`].join('\r\n')
   const response = await fetch(`${site.base}v1/mail/inbound/mime`, { method: 'POST', headers, body })
@@ -171,6 +172,50 @@ test('an agent gives a forwarded request to its customer, and merges it with the
   await agent.goto(`${site.base}console/#all/${source}`)
   await agent.getByRole('button', { name: `Open #${number}` }).waitFor()
   await agent.getByRole('log').getByText('Question direct').waitFor()
+})
+
+test("a search hit names its email's author, not the ticket's customer", async () => {
+  await site.api('PUT', 'channel-accounts/help', { platform: 'email', fields: { address: MAILBOX } })
+  const session = await receive('stove', 'Mia <mia@home.example>', 'Cc: kit@home.example')
+  const thread = ['In-Reply-To: <stove@example.org>', 'References: <stove@example.org>']
+  expect(await receive('chimney', 'Kit <kit@home.example>', ...thread)).toBe(session)
+  await poll(() => site.api('GET', 'search?q=chimney')).toMatchObject({ hits: [{ session }] })
+  const agent = await site.logIn(`/desk/console/#all/${session}`)
+  await agent.getByRole('log').getByText('Question chimney').waitFor()
+  await agent.keyboard.press('Control+k')
+  await agent.getByRole('dialog').getByRole('combobox').fill('chimney')
+  await poll(() =>
+    agent
+      .getByRole('dialog')
+      .getByRole('option', { name: /Question chimney/ })
+      .innerText(),
+  ).toContain('Kit')
+  await agent.context().close()
+})
+
+test('a search for three digits says that an ending needs four', async () => {
+  const agent = await site.logIn('/desk/console/#all')
+  await agent.getByRole('navigation', { name: 'Views' }).waitFor()
+  await agent.keyboard.press('Control+k')
+  await agent.getByRole('dialog').getByRole('combobox').fill('731')
+  await agent.getByRole('dialog').getByText('at least 4 digits').waitFor()
+  await agent.getByRole('dialog').getByRole('option', { name: /731/ }).click()
+  await agent.locator('.empty').getByText('at least 4 digits').waitFor()
+  await agent.context().close()
+})
+
+test("the merge dialog finds another customer's ticket by its subject", async () => {
+  await site.api('PUT', 'channel-accounts/help', { platform: 'email', fields: { address: MAILBOX } })
+  const other = await receive('first-lamp', 'lou@home.example', 'Subject: Broken lantern')
+  const session = await receive('second-lamp', 'max@home.example')
+  await poll(() => site.api('GET', 'search?q=lantern')).toMatchObject({ hits: [{ session: other }] })
+  const agent = await site.logIn(`/desk/console/#all/${session}`)
+  await agent.getByRole('log').getByText('Question second-lamp').waitFor()
+  await agent.keyboard.press('Control+k')
+  await agent.getByRole('dialog').getByRole('option', { name: 'Merge conversations' }).click()
+  await agent.getByRole('dialog').getByLabel('Ticket number or subject').first().fill('broken lantern')
+  await poll(() => agent.getByRole('dialog').innerText()).toContain('lou@home.example')
+  await agent.context().close()
 })
 
 test("Resolve asks about a merged ticket's second customer", async () => {

@@ -1,6 +1,7 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import { describeChanges, type NameOf, splitTarget } from './audit/changes.ts'
+import { describeChanges, type NameOf, splitTarget, type Wording } from './audit/changes.ts'
 import { Filters, matchesFilter, NO_FILTER } from './audit/filters.tsx'
+import { addedAgent, rowsOf, type Steps } from './audit/invitations.ts'
 import { actionsOf, type Read, readBefore, seqAt } from './audit/read.ts'
 import { actorName, customerToReview, type Entry, outcomeOf, sentenceOf } from './audit/sentence.ts'
 import { SUBJECTS, type Topic } from './audit/subjects.ts'
@@ -14,6 +15,8 @@ interface AuditLogProps {
   /** Runs an action and shows its error to the user if it fails. */
   act: (work: () => Promise<void>) => Promise<boolean>
   nameOf?: NameOf
+  /** The words of the form that sends the request in a target. */
+  wordingOf?: (target: string) => Wording
   /** People to offer in the filter besides those in the loaded entries, such as `agent:a17`. */
   actors?: readonly string[]
   /** The URL of a customer's page. */
@@ -40,6 +43,7 @@ export function AuditLog({
   read,
   act,
   nameOf = () => undefined,
+  wordingOf,
   actors = [],
   customerUrl,
   isCluster = false,
@@ -53,9 +57,20 @@ export function AuditLog({
   const current = loaded?.until === until ? loaded : null
   const endMs = until ? new Date(`${until}T23:59:59.999`).getTime() + 1 : Infinity
   const actions = useMemo(() => actionsOf(current?.entries ?? []), [current])
-  const changesOf = (entry: Entry) => describeChanges(entry, nameOf, t.language).join(' · ')
-  const describe = (entry: Entry) => `${sentenceOf(entry, nameOf, t)} ${changesOf(entry)}`
-  const found = actions.filter(entry => entry.ts_ms < endMs && matchesFilter(entry, filter, () => describe(entry)))
+  const rows = useMemo(() => rowsOf(actions), [actions])
+  const changesOf = (steps: Steps) =>
+    steps.flatMap(entry => describeChanges(entry, nameOf, t.language, wordingOf?.(entry.target))).join(' · ')
+  const stepSentence = (entry: Entry) => sentenceOf(entry, nameOf, t)
+  const rowSentence = ([first, ...rest]: Steps) => {
+    const agent = rest.length > 0 && addedAgent(first)
+    if (!agent) return stepSentence(first)
+    return t('audit.invited', { who: actorName(first.who, nameOf, t), name: actorName(`agent:${agent}`, nameOf, t) })
+  }
+  const matches = (steps: Steps) =>
+    steps.some(entry =>
+      matchesFilter(entry, filter, () => `${rowSentence(steps)} ${stepSentence(entry)} ${changesOf(steps)}`),
+    )
+  const found = rows.filter(steps => steps[0].ts_ms < endMs && matches(steps))
   const needsMore =
     !current ||
     (current.next !== null && found.length < clicks * ROWS && current.entries.length < clicks * SEARCHED_MAX)
@@ -100,13 +115,14 @@ export function AuditLog({
       </button>
       {found.length > 0 && (
         <ol class="audit">
-          {found.slice(0, clicks * ROWS).map(entry => (
+          {found.slice(0, clicks * ROWS).map(steps => (
             <Row
-              key={entry.seq}
-              entry={entry}
-              sentence={sentenceOf(entry, nameOf, t)}
-              changes={changesOf(entry)}
-              time={time.format(entry.ts_ms)}
+              key={steps[0].seq}
+              steps={steps}
+              sentence={rowSentence(steps)}
+              stepSentence={stepSentence}
+              changes={changesOf(steps)}
+              time={time.format(steps[0].ts_ms)}
               customerUrl={customerUrl}
             />
           ))}
@@ -126,15 +142,17 @@ export function AuditLog({
 }
 
 interface RowProps {
-  entry: Entry
+  steps: Steps
   sentence: string
+  stepSentence: (entry: Entry) => string
   changes: string
   time: string
   customerUrl: AuditLogProps['customerUrl']
 }
 
-function Row({ entry, sentence, changes, time, customerUrl }: RowProps) {
+function Row({ steps, sentence, stepSentence, changes, time, customerUrl }: RowProps) {
   const t = useSharedWords()
+  const [entry] = steps
   const outcome = outcomeOf(entry)
   const session = customerToReview(entry)
   return (
@@ -150,9 +168,14 @@ function Row({ entry, sentence, changes, time, customerUrl }: RowProps) {
           </span>
           <span class="muted numeric">{[time, entry.address].filter(Boolean).join(' · ')}</span>
         </summary>
-        <code class="muted">
-          {entry.method} {splitTarget(entry.target).request} {entry.status > 0 && `→ ${entry.status}`}
-        </code>
+        {steps.map(step => (
+          <div key={step.seq}>
+            {steps.length > 1 && <small>{stepSentence(step)}</small>}
+            <code class="muted">
+              {step.method} {splitTarget(step.target).request} {step.status > 0 && `→ ${step.status}`}
+            </code>
+          </div>
+        ))}
       </details>
       {session && customerUrl && (
         <a class="btn small" href={customerUrl(session)} target="_blank" rel="noopener">

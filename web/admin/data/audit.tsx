@@ -5,7 +5,7 @@ import { ErrorMessage } from '../components/feedback.tsx'
 import { SectionTitle } from '../components/section.tsx'
 import { type Desk, useNames } from '../people/people-data.ts'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
-import { useWords } from '../words.ts'
+import { useFormWords, wordingOf } from './audit-wording.ts'
 
 /** The API returns the rows of at most this many sessions at once. */
 const SESSIONS_MAX = 100
@@ -14,7 +14,7 @@ type Lines = { lines: readonly { session: string; name: string | null; email: st
 
 /** The audit log of the site's administrators. It stores only IDs, so an erased customer's name never appears. */
 export function Audit() {
-  const t = useWords()
+  const t = useFormWords()
   const site = useSite()
   const people = useNames()
   const teams = useResource<Desk>('desk').value?.teams ?? []
@@ -52,6 +52,7 @@ export function Audit() {
         read={read}
         act={act}
         nameOf={nameOf}
+        wordingOf={target => wordingOf(target, t)}
         actors={people.map(({ agent }) => `agent:${agent}`)}
         customerUrl={session => `../console/#customers/${session}`}
       />

@@ -20,3 +20,6 @@ export async function searchNumber(api: SiteApi, text: string): Promise<SearchIt
 export function searchMessages(api: SiteApi, query: string): Promise<SiteResponse<'SearchView'>> {
   return api.get<SiteResponse<'SearchView'>>(`search?${query}&allow_partial=true`)
 }
+
+/** The search finds a number by its ending only from four digits on (`ENDING_DIGITS_MIN` in the node). */
+export const isShortNumber = (text: string) => /^\d{1,3}$/.test(text.trim())

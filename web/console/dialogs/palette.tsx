@@ -14,7 +14,7 @@ import { timeFormats } from '../../ui/times.ts'
 import { AgentAvatar } from '../agent-avatar.tsx'
 import { COMMANDS, type Command } from '../commands.ts'
 import { NO_RESULTS, quickSearch } from '../desk/quick-search.ts'
-import { ticketNumberIn } from '../desk/search-messages.ts'
+import { isShortNumber, ticketNumberIn } from '../desk/search-messages.ts'
 import { plainSnippet } from '../desk/snippet.ts'
 import { filterView } from '../desk/views.ts'
 import { SearchNotice } from '../outage/search-notice.tsx'
@@ -154,8 +154,10 @@ export function CommandPalette() {
       options: matching([...can('other'), ...can('list').filter(({ key }) => isSelectionCommand(key))], 8),
     },
   ]
+  const isEmpty = status === 'done' && !isStale && hits.length + visitors.length + numbered.length === 0
   return (
     <Picker label={t('inbox.search')} icon={search} groups={groups} query={query} onQuery={setQuery}>
+      {isEmpty && isShortNumber(searchText) && <p class="banner">{t('empty.short_number')}</p>}
       <SearchNotice status={status} onRetry={retry} />
       <KeyboardHints>
         <span>

@@ -3,13 +3,15 @@ import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { desk } from '../../ui/icons.ts'
 import { useStore } from '../../ui/store.ts'
+import { isShortNumber } from '../desk/search-messages.ts'
+import { filtersOf } from '../desk/views.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 
 /** Explains that the list is empty, and offers the next useful action. */
 export function EmptyState() {
   const t = useWords()
   const screen = useScreen()
-  const { view } = useStore(screen.lists)
+  const { view, saved } = useStore(screen.lists)
   const { site, me, seat: state } = useDesk()
   const seat = site?.seats.find(({ agent }) => agent === me.agent)
   const waiting = site?.queued ?? 0
@@ -41,6 +43,8 @@ export function EmptyState() {
   if (view === 'risk') return <Card title={t('empty.risk')} />
   if (view.startsWith('unassigned:')) return <Card title={t('empty.waiting')} />
   if (view === 'pending') return <Card title={t('empty.pending')} />
+  if (isShortNumber(filtersOf(view, saved)?.q ?? ''))
+    return <Card title={t('empty.no_results')}>{t('empty.short_number')}</Card>
   const isKnown = view === 'waiting' || view === 'bot' || view === 'snoozed' || view === 'all' || view === 'visitors'
   return (
     <Card

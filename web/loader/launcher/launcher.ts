@@ -16,7 +16,7 @@ export const mount: Mount = (stage, frame, show) => {
   const [button, label, badge] = [create('button'), create('span'), create('b')]
   const setUnread = unreadTitle()
   const fit = fitToViewport(stage, controller.signal)
-  const setCovering = closeOnBack(() => show('closed'), controller.signal)
+  const syncHistory = closeOnBack(() => show('closed'), controller.signal)
   let wasOpen = false
 
   addStyles(shadow)
@@ -53,7 +53,7 @@ export const mount: Mount = (stage, frame, show) => {
     frame.title = state.title ?? 'Chat'
     frame.style.height = view === 'card' ? `${state.cardHeight}px` : ''
     fit(isSmall, isOpen)
-    setCovering(isOpen && isSmall, cause === 'visitor')
+    syncHistory(isOpen, isSmall, cause === 'visitor')
     if (isOpen && !wasOpen && cause !== 'restored') frame.focus()
     // A page that closes the chat may already have moved the focus elsewhere.
     if (!isOpen && wasOpen && hadFocus) button.focus()

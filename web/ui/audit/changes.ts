@@ -3,10 +3,12 @@ import { sanitizeName } from '../text.ts'
 
 /** Returns the name of an `agent`, `team` or `session`, if it is known. */
 export type NameOf = (kind: string, id: string) => string | undefined
+/** Returns the label of a field in its form, and how the form shows a value of it. */
+export type Wording = (field: string) => { label: string; format(value: unknown): string | undefined } | undefined
 /** The values before and after, or an empty list if the log omits them. */
 type Changes = Readonly<Record<string, readonly unknown[]>>
 
-/** English and Chinese labels. Other fields are shown with their name in the API. */
+/** English and Chinese labels for the fields that no `Wording` knows. Others keep their name in the API. */
 const LABELS: Readonly<Record<string, readonly [string, string]>> = {
   accept_s: ['Time to accept (seconds)', '接受时限（秒）'],
   added: ['Added', '新增'],
@@ -68,13 +70,26 @@ export function splitTarget(target: string): { request: string; changes: Changes
 const kindOf = (field: string) => /(?:^|\.)(team|agent)s?(?:\.\d+)?$/.exec(field)?.[1] ?? field
 
 /** Returns one text for each changed field, such as "Role: agent → admin". */
-export function describeChanges({ target }: { target: string }, nameOf: NameOf, language: string): string[] {
+export function describeChanges(
+  { target }: { target: string },
+  nameOf: NameOf,
+  language: string,
+  wording?: Wording,
+): string[] {
   const isChinese = language === 'zh-CN'
   const words = WORDS[isChinese ? 'zh-CN' : 'en']
+  const labelOf = (field: string) =>
+    wording?.(field)?.label ?? LABELS[field.replace(/^actions\.\d+\.(?=transfer\.)/, '')]?.[isChinese ? 1 : 0] ?? field
   const show = (field: string, value: unknown): string => {
     if (Array.isArray(value)) return value.map(item => show(field, item)).join(words.comma) || words.none
-    if (typeof value === 'boolean') return value ? words.yes : words.no
     if (value === null || value === '') return words.none
+    const formatted = wording?.(field)?.format(value)
+    if (formatted) return formatted
+    if (typeof value === 'boolean') return value ? words.yes : words.no
+    if (typeof value === 'object' && wording) {
+      const parts = Object.entries(value).filter(([, part]) => part !== null)
+      return `(${parts.map(([name, part]) => labelOf(name) + words.colon + show(name, part)).join(words.comma)})`
+    }
     if (typeof value !== 'string') return JSON.stringify(value)
     if (field === 'role') return (isChinese && ROLES[value]) || value
     return sanitizeName(nameOf(kindOf(field), value) ?? value)
@@ -85,7 +100,6 @@ export function describeChanges({ target }: { target: string }, nameOf: NameOf, 
     .filter(([, pair]) => isNews(pair))
     .map(([field, pair]) => {
       const values = (pair[0] === null ? pair.slice(1) : pair).map(value => show(field, value))
-      const label = LABELS[field.replace(/^actions\.\d+\.(?=transfer\.)/, '')]?.[isChinese ? 1 : 0] ?? field
-      return `${label}${words.colon}${values.join(' → ') || words.changed}`
+      return `${labelOf(field)}${words.colon}${values.join(' → ') || words.changed}`
     })
 }

@@ -160,6 +160,7 @@ export const consoleEn = {
   'empty.snoozed': 'No snoozed conversations',
   'empty.all': 'No open conversations',
   'empty.visitors': 'No visitors online',
+  'empty.short_number': 'To find a number by its ending, enter at least 4 digits.',
   'empty.no_results': 'No results',
   'empty.no_selection': 'Select a conversation',
   'empty.no_selection_hint': 'Press {down} or {up} to move through the list.',

@@ -157,6 +157,7 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'empty.snoozed': '暂无稍后处理的对话',
   'empty.all': '暂无未结束的对话',
   'empty.visitors': '暂无在线访客',
+  'empty.short_number': '按尾号搜索时，请至少输入 4 位数字。',
   'empty.no_results': '未找到相关结果',
   'empty.no_selection': '请选择一个对话',
   'empty.no_selection_hint': '按 {down} 或 {up} 切换对话',

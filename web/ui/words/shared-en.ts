@@ -34,6 +34,7 @@ export const sharedEn = {
   'audit.searched': 'Searched back to {time}.',
   'audit.did': '{who} {action} {subject}',
   'audit.tried': '{who} tried to {action} {subject}',
+  'audit.invited': '{who} invited the teammate “{name}”',
   'audit.other': '{who} sent the request {request}',
   'audit.review_merge': 'Review the customer “{name}”, who may have details of an erased visitor',
   'audit.view_customer': 'View customer',

@@ -34,6 +34,7 @@ export const sharedZhCN: Readonly<Record<keyof typeof sharedEn, Word>> = {
   'audit.searched': '已查找至 {time}',
   'audit.did': '{who} {action}了{subject}',
   'audit.tried': '{who} 尝试{action}{subject}',
+  'audit.invited': '{who} 邀请了成员“{name}”',
   'audit.other': '{who} 发送了请求 {request}',
   'audit.review_merge': '请检查客户“{name}”，其资料可能含有已删除访客的信息',
   'audit.view_customer': '查看客户',
