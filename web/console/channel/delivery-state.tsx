@@ -37,13 +37,13 @@ interface DeliveryStateProps {
 export function DeliveryState(props: DeliveryStateProps) {
   const t = useChannelWords()
   const { item, conversation, link, author } = props
-  if (item.isRecalled) return null
-  const state = item.outbound?.state ?? 'queued'
+  if (item.isRecalled || !item.outbound) return null
+  const { state } = item.outbound
   if (state === 'failed') return <Failure {...props} />
   if (state === 'queued' && conversation.state.view?.channel === 'email')
     return <QueuedEmail item={item} conversation={conversation} mailbox={link?.account ?? ''} author={author} />
   const [icon, word] = STATES[state]
-  const refused = state !== 'queued' && item.outbound?.detail
+  const refused = state !== 'queued' && item.outbound.detail
   return (
     <>
       <p class="meta">

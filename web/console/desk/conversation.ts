@@ -257,6 +257,7 @@ export class Conversation extends Observable<ConversationState> {
         visitorRead,
         visitorReceived,
         link: this.#view?.link,
+        linkHead: this.#heads.fetched,
       }),
       hasEarlier: this.#log.first > 1,
       isLoading: this.#loadingEarlier !== null,

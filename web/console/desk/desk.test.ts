@@ -248,6 +248,29 @@ test.each([
   desk.stop()
 })
 
+test.each(['email', 'telegram'] as const)('a new %s reply waits, and an imported one does not', async channel => {
+  setUp()
+  const stored = site.add('s1')
+  site.visitor('s1', 'My tent leaks')
+  site.agent('s1', 'Imported')
+  site.assign('s1')
+  Object.assign(stored.view, { channel, link: { queued: [] } })
+  const desk = await open()
+  const conversation = desk.conversation('s1')
+  const states = () => conversation.state.items.filter(isMessage).map(({ outbound }) => outbound?.state)
+  await vi.advanceTimersByTimeAsync(500)
+  expect(states()).toEqual([undefined, undefined])
+  const { seq } = site.agent('s1', 'New')
+  await vi.advanceTimersByTimeAsync(500)
+  expect(states()).toEqual([undefined, undefined, 'queued'])
+  await run(conversation.refresh())
+  expect(states()).toEqual([undefined, undefined, 'queued'])
+  site.append('s1', { kind: 'hidden', delivery: { of: seq, state: 'sent' } })
+  await vi.advanceTimersByTimeAsync(500)
+  expect(states()).toEqual([undefined, undefined, 'sent'])
+  desk.stop()
+})
+
 test('an agent stays signed in after changing their password', async () => {
   setUp()
   let isSignedOut = false

@@ -43,7 +43,7 @@ export interface MessageItem extends Item {
   delivery: 'sending' | 'delivered' | 'read' | 'failed' | null
   /** Whether the visitor's device has received it. Until then, `delivered` only means that the server has stored it. */
   isReceived: boolean
-  /** Set if it is sent through a messaging platform. */
+  /** Set if the node has queued it for a mailbox or a messaging platform, or has reported the result. */
   outbound?: Outbound
   /** Set for a chat reply that is emailed, or should have been. */
   emailed?: Omit<Delivery, 'of'> & { at: number }
@@ -128,6 +128,8 @@ export interface TimelineInput {
   /** The last event that the visitor's device has received. */
   visitorReceived?: number
   link?: ChannelLink | null | undefined
+  /** The last event at the time when `link` was read. */
+  linkHead?: number
 }
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] }
@@ -159,7 +161,7 @@ export function buildTimeline(input: TimelineInput): TimelineItem[] {
     const trimmedEmail = messages.get(trimmedSeq(event))
     const ticketNote = ticketNoteOf(event)
     if (event.kind === 'recalled') lastRecall = event
-    if (event.delivery) applyDelivery(messages.get(event.delivery.of), event.delivery, event.ts, input)
+    if (event.delivery) applyDelivery(messages.get(event.delivery.of), event.delivery, event, input)
     else if (event.bot?.record) addBotRecord(items, event, event.bot, event.bot.record)
     else if (trimmedEmail) trimmedEmail.trimmed = (event.text ?? '').replace(/^.*\n/, '')
     else if (ticketNote) items.push(toActivityItem(event, ticketNote, null, null))
@@ -220,7 +222,7 @@ const trimmedSeq = ({ kind, from, cid = '' }: SessionEvent) =>
 function applyDelivery(
   item: Mutable<MessageItem> | undefined,
   { of, ...delivery }: Delivery,
-  at: number,
+  { seq, ts: at }: SessionEvent,
   input: TimelineInput,
 ) {
   if (!item) return
@@ -235,7 +237,15 @@ function applyDelivery(
     item.resentAfter = item.outbound.detail
   const state = of <= input.visitorRead ? 'read' : item.isReceived ? 'delivered' : 'sent'
   item.outbound = delivery.state === 'sent' ? { state, ...(delivery.detail && { detail: delivery.detail }) } : delivery
+  if (delivery.state === 'queued' && !isQueued(of, seq, input)) delete item.outbound
 }
+
+/**
+ * Whether the message `of` still waits, given the event `since` that may have queued it. A missing delivery event proves
+ * nothing: imported messages, for example, never get one. Only an event that is newer than the node's list is trusted.
+ */
+const isQueued = (of: number, since: number, { link, linkHead = 0 }: TimelineInput) =>
+  link && (since > linkHead || link.queued.includes(of))
 
 const IDENTITY_ATTRIBUTES = ['user', 'name', 'email']
 
@@ -279,16 +289,14 @@ function addBotRecord(items: TimelineItem[], event: SessionEvent, { id, name }: 
 
 const idOf = (party: Party | undefined) => (party?.kind === 'agent' ? party.id : null)
 
-function toMessageItem(
-  event: SessionEvent,
-  { me, base, visitorRead, visitorReceived = 0, link }: TimelineInput,
-): Mutable<MessageItem> {
+function toMessageItem(event: SessionEvent, input: TimelineInput): Mutable<MessageItem> {
+  const { me, base, visitorRead, visitorReceived = 0 } = input
   const { seq, ts, text = '', attachments = [] } = event
   const from = event.from?.kind ?? 'system'
   const agent = idOf(event.from)
   const kind = event.kind === 'message' || event.kind === 'note' ? event.kind : 'prompt'
   // Other system messages may have come from the platform, and are not sent back to it.
-  const isOutbound = link && kind !== 'note' && (agent || event.bot || link.queued.includes(seq))
+  const isOutbound = kind !== 'note' && isQueued(seq, agent || event.bot ? seq : 0, input)
   return {
     kind,
     key: `s${seq}`,

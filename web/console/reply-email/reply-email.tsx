@@ -14,7 +14,7 @@ import { useLoaded } from '../use-loaded.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { usePresence } from '../visitor/use-presence.ts'
 import './reply-email.css'
-import { confirmationSentAt, failureOf, hasAddress, isLastMessage } from './state.ts'
+import { confirmationSentAt, failureOf, hasAddress, isImported, isLastMessage } from './state.ts'
 
 interface Props {
   item: MessageItem
@@ -31,7 +31,7 @@ export function ReplyEmail({ item, conversation, visitor }: Props) {
   if (!state.view || state.view.link) return null
   if (!emailed) {
     const mayBeMissed = state.isVisitorOnline !== true && !state.view.merged_into && isLastMessage(item, state.items)
-    return mayBeMissed ? <WithoutEvent state={state} /> : null
+    return mayBeMissed && !isImported(item, state) ? <WithoutEvent state={state} /> : null
   }
   if (emailed.state === 'failed') {
     const reason = failureOf(emailed.reason)

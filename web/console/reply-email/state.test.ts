@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import type { Delivery, SessionEvent } from '../../protocol/frames.ts'
 import type { ConversationState } from '../desk/conversation.ts'
 import { buildTimeline, type MessageItem } from '../desk/timeline.ts'
-import { confirmationSentAt, hasAddress, isLastMessage } from './state.ts'
+import { confirmationSentAt, hasAddress, isImported, isLastMessage } from './state.ts'
 
 const reply = { kind: 'message', from: { kind: 'agent', id: 'a1' }, text: 'Yes' } as const
 const event = (delivery: Delivery) => ({ kind: 'hidden', delivery })
@@ -38,6 +38,16 @@ it('the last waiting reply has the card, with the time of the first request to i
 it('the last reply stays the last message after Resolve', () => {
   const items = read([reply, reply, { kind: 'closed' }])
   expect(items.map(item => isLastMessage(item, items))).toEqual([false, true, false])
+})
+
+it('only the replies before the end of an import count as imported', () => {
+  const items = read([reply, { kind: 'closed' }, reply, { kind: 'closed' }])
+  const check = (conversation: object) => {
+    const state = { view: { attributes: { conversation } }, items } as unknown as ConversationState
+    return items.filter(({ kind }) => kind === 'message').map(item => isImported(item, state))
+  }
+  expect(check({ $imported: 'crm' })).toEqual([true, false])
+  expect(check({})).toEqual([false, false])
 })
 
 it("only an anonymous chat counts a linked customer's address", () => {

@@ -24,6 +24,12 @@ export function confirmationSentAt(item: MessageItem, items: readonly TimelineIt
 export const isLastMessage = (item: MessageItem, items: readonly TimelineItem[]) =>
   findLast(items, each => each.kind === 'message' && !each.isRecalled)?.key === item.key
 
+/** An import ends a chat with its first `closed` event. What became of the replies before it is unknown. */
+export function isImported(item: MessageItem, { view, items }: ConversationState): boolean {
+  const end = items.findIndex(each => each.kind === 'activity' && each.activity === 'closed')
+  return Boolean(view?.attributes.conversation.$imported) && items.slice(0, end + 1).some(({ key }) => key === item.key)
+}
+
 export function hasAddress({ view, customer }: ConversationState): boolean {
   if (view && factOf(view, 'email')) return true
   // Only an anonymous chat uses the address of a linked customer.

@@ -132,7 +132,7 @@ export class FakeSite {
     const seq = stored.events.length + 1
     const fullEvent = { session, seq, ts: this.now() - ago_ms, ...event }
     stored.events.push(fullEvent)
-    stored.view = next(stored.view, fullEvent)
+    stored.view = next(withQueue(stored.view, fullEvent), fullEvent)
     this.#count()
     this.changed(session)
     // The agent receives the events of their own conversations, and changes of state.
@@ -575,6 +575,15 @@ function eventOf({
 }
 
 /** Returns the session's state after an event. */
+/** Like the node, it queues a reply on a channel until a delivery event reports the result. */
+function withQueue(view: ConversationView, { kind, seq, from, bot, delivery }: SessionEvent): ConversationView {
+  if (!view.link) return view
+  const queued = view.link.queued.filter(each => each !== delivery?.of)
+  if (delivery?.state === 'queued') queued.push(delivery.of)
+  else if (kind === 'message' && (from?.kind === 'agent' || bot)) queued.push(seq)
+  return { ...view, link: { ...view.link, queued } }
+}
+
 function next(view: ConversationView, event: SessionEvent): ConversationView {
   const { kind, seq: head, label = '', agent = null, until = null } = event
   const conversation = view.conversation ?? (event.conversation || Math.ceil(head / 2))
