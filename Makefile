@@ -30,10 +30,7 @@ export EVERDESK_BENCH_BIN := $(BIN_DIR)/everdesk-bench
 ROCKSDB_DIR = $(if $(COMPILE_ROCKSDB),,$(shell test -e '$(EVERDESK_CACHE)/rocksdb/.version' && echo '$(EVERDESK_CACHE)/rocksdb/lib'))
 ROCKSDB_ENV = $(if $(COMPILE_ROCKSDB),env -u ROCKSDB_LIB_DIR,$(if $(ROCKSDB_DIR),ROCKSDB_LIB_DIR='$(ROCKSDB_DIR)'))
 CARGO = $(ROCKSDB_ENV) cargo
-
-# PGO=1: profile-guided optimisation, for a faster `everdesk` after two more builds. See docs/adr/0038-optimise-the-whole-program.md.
-PGO = 0
-compare deb dist: PGO = 1
+BUILD_RELEASE = $(ROCKSDB_ENV) scripts/build-release.sh
 
 ARGS ?=
 N ?= 1
@@ -74,19 +71,21 @@ endef
 SYNC_BINARIES = sync --file-system '$(BIN_DIR)'
 
 .PHONY: build
-build: setup-build ## build the release binaries for this machine; PGO=1 makes a faster server and adds about 40 minutes
-	@$(CARGO) build $(CARGO_FLAGS) --features bench/search --bins
-	@$(if $(filter 1,$(PGO)),$(ROCKSDB_ENV) scripts/pgo.sh $(CARGO_FLAGS))
+build: setup-build ## build the release binaries for this machine
+	@$(BUILD_RELEASE) --features bench/search --bins
 	$(call keep_binaries,$(BIN_DIR))
 	@echo 'built: $(EVERDESK_BIN)' >&2
 	@$(if $(ROCKSDB_DIR),echo 'note: this binary needs libraries from $(ROCKSDB_DIR); for other machines use `make dist`' >&2)
 
-# `--workspace` selects the same features as the other targets, so their compiled dependencies are reused.
 .PHONY: build-server
 build-server: setup-build ## build only `everdesk`, without the benchmark and the chaos tools
-	@$(if $(filter 1,$(PGO)),$(MAKE) build,$(CARGO) build $(CARGO_FLAGS) --bin everdesk)
+	@$(BUILD_RELEASE) --bin everdesk
 	@install -D -m 755 '$(CARGO_TARGET_DIR)/release/everdesk' '$(EVERDESK_BIN)'
 	@echo 'built: $(EVERDESK_BIN)' >&2
+
+.PHONY: profile
+profile: setup-build ## record the committed profile with which release builds optimize the message path (x86-64 Linux; needs micromamba)
+	@$(ROCKSDB_ENV) scripts/profile/record.sh
 
 .PHONY: run
 run: build-server ## set up, build and start one node on 127.0.0.1:8080 with its data in ./data (ARGS goes to `everdesk start`)
@@ -201,6 +200,7 @@ verify: setup ## check formatting, lints, licenses and project rules without cha
 	cargo metadata --locked --format-version 1 --manifest-path chaos-tests/fuzz/Cargo.toml >/dev/null
 	cd web && npx biome ci --error-on-warnings . && npx tsc --noEmit && node scripts/pack-widget.mjs --check && node scripts/build.mjs --check
 	scripts/plugin-samples.sh --check
+	scripts/profile/inputs.sh | diff scripts/profile/recorded-with.txt - || { echo 'the profile is outdated: run `make profile`' >&2; exit 1; }
 	@scripts/source-times.sh save
 
 .PHONY: web
@@ -386,7 +386,7 @@ bench: build ## measure three nodes end to end over WebSockets (ARGS goes to eve
 	@'$(EVERDESK_BENCH_BIN)' $(ARGS)
 
 .PHONY: compare
-compare: build ## benchmark against NATS JetStream with fsync, and print the ratios (built with PGO, unless PGO=0)
+compare: build ## benchmark against NATS JetStream with fsync, and print the ratios
 	@$(SYNC_BINARIES)
 	@bash bench/compare.sh $(ARGS)
 
@@ -536,11 +536,11 @@ k8s-test: $(if $(GIVEN_BIN),,build-server) ## upgrade from the commit RELEASE, s
 	  docker/kubernetes/test.sh '$(RELEASE)' "$$released" '$(or $(GIVEN_BIN),$(EVERDESK_BIN))'
 
 .PHONY: deb
-deb: build ## build the .deb for this machine's architecture (built with PGO, unless PGO=0)
+deb: build ## build the .deb for this machine's architecture
 	@bash docker/deb/build.sh
 
 .PHONY: dist
-dist: build ## make a tarball with a stripped binary for other machines, the systemd unit and the example configuration (built with PGO, unless PGO=0)
+dist: build ## make a tarball with a stripped binary for other machines, the systemd unit and the example configuration
 	@bash docker/dist.sh '$(EVERDESK_BIN)' '$(CARGO_TARGET_DIR)/dist'
 
 .PHONY: dist-test

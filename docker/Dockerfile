@@ -26,7 +26,7 @@ COPY .cargo .cargo
 RUN cargo chef cook --release --locked --workspace --recipe-path /recipe.json
 COPY . .
 # Profiles need the names of functions, but not those of exception tables and constants.
-RUN cargo build --release --locked --workspace --bin everdesk \
+RUN scripts/build-release.sh --bin everdesk \
  && strip --strip-debug --wildcard -N 'GCC_except_table*' -N 'anon.*' -o /everdesk target/release/everdesk
 
 # Runtime files: the binary, its five shared libraries, root certificates, and busybox for the start script. No package manager.

@@ -12,7 +12,10 @@ if [ ! -x "$binary" ]; then
   trap 'git worktree remove --force "$tree"' EXIT
   git worktree add --quiet --detach "$tree" "$commit"
   rm -f "$CARGO_TARGET_DIR/last-checkout"
-  (cd "$tree" && CARGO_PROFILE_RELEASE_DEBUG=false cargo build --release --workspace --locked --bin everdesk)
+  # Each commit is built as its own `make run` would build it.
+  build=(cargo build --release --workspace --locked)
+  [ ! -e "$tree/scripts/build-release.sh" ] || build=(scripts/build-release.sh)
+  (cd "$tree" && CARGO_PROFILE_RELEASE_DEBUG=false "${build[@]}" --bin everdesk)
   install -D -m 755 "$CARGO_TARGET_DIR/release/everdesk" "$binary"
 fi
 echo "$binary"

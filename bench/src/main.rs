@@ -154,7 +154,7 @@ enum BenchCommand {
     Soak(soak::SoakArgs),
     /// Add, restart and replace the nodes of one large shard under load, and fail if a target is missed.
     Heal(heal::HealArgs),
-    /// Run the training workload for profile-guided optimization (`make build PGO=1`) on three nodes.
+    /// Run the training workload for profile-guided optimization (`make profile`) on three nodes.
     Train,
 }
 

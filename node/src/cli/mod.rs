@@ -227,7 +227,7 @@ pub fn main() -> ExitCode {
         }
         Err(_) => EXIT_PANIC,
     };
-    // An instrumented build writes its profile in an exit handler. See scripts/pgo.sh.
+    // An instrumented build writes its profile in an exit handler. See scripts/profile/record.sh.
     if std::env::var_os("LLVM_PROFILE_FILE").is_some() {
         return ExitCode::from(code);
     }
