@@ -55,6 +55,9 @@ impl Shard {
         let sessions = self.sessions.unwritten().map(|(id, session)| (session.site, *id));
         self.read_cache.open_rows = self.read_cache.open_rows.renewed(sessions);
         self.read_cache.summaries.end_checkpoint();
+        for (id, session) in self.sessions.unwritten() {
+            self.read_cache.search_facets.update(*id, session);
+        }
         self.read_cache.sessions.clear();
         // A backfill adds rows that are not among the checkpoint's changes.
         if self.inbox_index.is_writing() || self.contact_index.is_writing() {

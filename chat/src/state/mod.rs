@@ -12,6 +12,7 @@ pub(crate) mod read_cache;
 pub(crate) mod reads;
 pub(crate) mod restore;
 pub(crate) mod rows;
+mod search_facets;
 mod search_filter;
 pub(crate) mod session_scan;
 pub(crate) mod side_rows;

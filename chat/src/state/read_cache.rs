@@ -6,12 +6,14 @@ use crate::inbox::summaries::Summaries;
 use crate::site::changes::ChangeCounts;
 use crate::site::lists::ListSummaries;
 use crate::state::loaded_sessions::LoadedSessions;
+use crate::state::search_facets::SearchFacets;
 
 #[derive(Default)]
 pub(crate) struct ReadCache {
     pub sessions: LoadedSessions,
     pub open_rows: OpenRows,
     pub summaries: Summaries,
+    pub search_facets: SearchFacets,
     pub lists: ListSummaries,
     pub changes: ChangeCounts,
 }

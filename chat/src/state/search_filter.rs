@@ -13,6 +13,17 @@ use proto::ids::SessionId;
 use proto::peer::search::{SearchRequest, Standing};
 
 impl Shard {
+    /// Returns, in ascending order, a few sessions that include all that [`Shard::searched_session`] accepts. Returns
+    /// `None` if no filter is selective, or until [`Shard::scan_search_facets`] has finished. It reads no rows.
+    pub fn sessions_to_search(&self, request: &SearchRequest) -> Option<Vec<SessionId>> {
+        let mut sessions = self.read_cache.search_facets.fewest(request)?;
+        let changed = self.sessions.unwritten().filter(|(_, session)| is_match(session, request));
+        sessions.extend(changed.map(|(id, _)| *id));
+        sessions.sort_unstable();
+        sessions.dedup();
+        Some(sessions)
+    }
+
     /// Returns the state of a session of the request's site, if it matches the request's conversation filters.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
@@ -28,13 +39,15 @@ impl Shard {
                 return Ok(None);
             }
         }
-        let matches = |session: &Session| {
-            may_match(session, request)
-                && request.team.is_none_or(|team| session.team() == Some(team))
-                && request.standing.is_none_or(|wanted| session.standing() == wanted)
-        };
+        let matches = |session: &Session| is_match(session, request);
         if self.with_session(rows, id, matches)? == Some(true) { self.session(rows, id) } else { Ok(None) }
     }
+}
+
+fn is_match(session: &Session, request: &SearchRequest) -> bool {
+    may_match(session, request)
+        && request.team.is_none_or(|team| session.team() == Some(team))
+        && request.standing.is_none_or(|wanted| session.standing() == wanted)
 }
 
 /// The row lacks the team, and whether a bot has the open conversation.

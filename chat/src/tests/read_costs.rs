@@ -54,6 +54,18 @@ fn search(world: &World, count: u128, request: &SearchRequest) -> Vec<u128> {
         .collect()
 }
 
+fn with_label(label: &str) -> SearchRequest {
+    SearchRequest { label: Some(label.into()), ..unfiltered() }
+}
+
+fn scan_facets(world: &mut World) {
+    while !world.shard.scan_search_facets(&world.rows).unwrap() {}
+}
+
+fn to_search(world: &World, request: &SearchRequest) -> Option<Vec<u128>> {
+    world.shard.sessions_to_search(request).map(|sessions| sessions.iter().map(|id| id.0).collect())
+}
+
 #[test]
 fn page_of_an_export_loads_each_session_once() {
     let world = stored(200, "hello");
@@ -106,6 +118,7 @@ fn search_filters_stored_and_changed_sessions_alike() {
     world.apply(close(2, Party::System));
     world.apply(label(3, 1, "rare"));
     for _ in 0..2 {
+        scan_facets(&mut world);
         for (request, found) in [
             (unfiltered(), &[1, 2, 3][..]),
             (SearchRequest { label: Some("rare".into()), ..unfiltered() }, &[1, 3]),
@@ -117,7 +130,52 @@ fn search_filters_stored_and_changed_sessions_alike() {
             (SearchRequest { site: SiteId(2), ..unfiltered() }, &[]),
         ] {
             assert_eq!(search(&world, 3, &request), found, "{request:?}");
+            let listed = to_search(&world, &request);
+            assert!(listed.is_none_or(|listed| found.iter().all(|id| listed.contains(id))), "{request:?}");
         }
         world.checkpoint_and_evict();
     }
+}
+
+#[test]
+fn search_with_a_rare_filter_checks_only_its_sessions() {
+    let mut world = stored(1_100, "hello");
+    let waiting = SearchRequest { standing: Some(Standing::Waiting), ..unfiltered() };
+    assert_eq!(to_search(&world, &with_label("rare")), None);
+    scan_facets(&mut world);
+    world.rows.reads.set(0);
+    scan_facets(&mut world);
+    assert_eq!(to_search(&world, &with_label("rARE")), Some(vec![1]));
+    assert_eq!(to_search(&world, &with_label("unused")), Some(vec![]));
+    assert_eq!(to_search(&world, &SearchRequest { label: Some("rare".into()), ..waiting.clone() }), Some(vec![1]));
+    assert_eq!(to_search(&world, &waiting), None);
+    assert_eq!(world.rows.reads.get(), 0);
+
+    for id in 3..=1_100 {
+        world.apply(close(id, Party::System));
+    }
+    world.checkpoint_and_evict();
+    assert_eq!(to_search(&world, &waiting), Some(vec![1, 2]));
+    assert_eq!(to_search(&world, &SearchRequest { standing: Some(Standing::Closed), ..unfiltered() }), None);
+}
+
+#[test]
+fn sessions_to_search_include_changes_during_the_scan_and_a_checkpoint() {
+    let mut world = stored(200, "hello");
+    assert!(!world.shard.scan_search_facets(&world.rows).unwrap());
+    assert_eq!(to_search(&world, &with_label("rare")), None);
+    world.apply(label(2, 1, "rare"));
+    world.apply(label(199, 1, "rare"));
+    world.checkpoint_and_evict();
+    world.apply(label(3, 1, "rare"));
+    let changes = world.shard.begin_checkpoint();
+    scan_facets(&mut world);
+    world.apply(label(4, 1, "rare"));
+    let expected = Some(vec![1, 2, 3, 4, 199]);
+    assert_eq!(to_search(&world, &with_label("rare")), expected);
+    world.rows.write(changes);
+    world.shard.end_checkpoint(true);
+    assert_eq!(to_search(&world, &with_label("rare")), expected);
+    world.checkpoint_and_evict();
+    assert_eq!(to_search(&world, &with_label("rare")), expected);
 }

@@ -28,6 +28,8 @@ const CANDIDATES_MAX: usize = 1_000;
 const EXTRA_CANDIDATES: usize = 16;
 /// Candidates that are read at a time while the state is locked.
 const SLICE: usize = 32;
+/// How many slices of sessions one search scans for their facets. In a larger shard, the next searches continue.
+const FACET_SLICES_MAX: usize = 128;
 /// How long a search waits for other searches to end.
 const WAIT_MAX: Duration = Duration::from_secs(2);
 /// The retry delay for a refused search, in milliseconds.
@@ -49,14 +51,20 @@ pub async fn answer(
     let Some((index, known)) = searchable.index() else { return BUSY };
     let limit = request.limit.clamp(1, HITS_MAX) as usize;
     let candidates_max = if request.has_conversation_filters() { CANDIDATES_MAX } else { limit + EXTRA_CANDIDATES };
+    // This read confirms leadership. The reads below see a state that is at least as new, so they need no confirmation.
+    if let Err(reply) = shard.read(|_, _| ()).await {
+        return reply;
+    }
     let Ok(Ok(permit)) = tokio::time::timeout(WAIT_MAX, permits.acquire()).await else { return BUSY };
+    let sessions = sessions_to_search(shard, request).await;
     let for_index = request.clone();
     let found = cluster::blocking(move || {
         let SearchRequest { site, text, by, from_ms, to_ms, after, .. } = for_index;
         let Ok(wanted) = ParsedQuery::read(&text) else { return Ok(None) };
         // One candidate more than needed shows whether there is a next page.
         let limit = candidates_max + 1;
-        let search = Search { site, wanted: wanted.as_ref(), by, from_ms, to_ms, after, limit };
+        let search =
+            Search { site, wanted: wanted.as_ref(), by, from_ms, to_ms, after, sessions: sessions.as_deref(), limit };
         index.search(&search).map(|found| Some((found, wanted)))
     });
     let (found, wanted) = match found.await {
@@ -78,10 +86,6 @@ pub async fn answer(
     let needs_bodies = wanted.as_ref().is_some_and(ParsedQuery::has_several_parts);
     let mut page =
         CandidateFilter { request, limit, needs_bodies, known: BTreeMap::new(), hits: Vec::new(), at: None, done: 0 };
-    // This read confirms leadership. The reads below follow immediately, so they need no confirmation of their own.
-    if let Err(reply) = shard.read(|_, _| ()).await {
-        return reply;
-    }
     for slice in found[..found.len().min(candidates_max)].chunks(SLICE) {
         let read = shard.peek_skipping_lost(|state, rows| page.check_candidates(state, rows, slice)).await;
         match read {
@@ -105,6 +109,23 @@ pub async fn answer(
         Ok(hits) => ShardReply::SearchResults(SearchPage { hits, next, behind: head.saturating_sub(known) }),
         Err(error) => failed(shard, &error),
     }
+}
+
+/// The only sessions that can pass the request's filters, if they are few.
+async fn sessions_to_search(shard: &Shard, request: &SearchRequest) -> Option<Vec<SessionId>> {
+    if !request.has_conversation_filters() {
+        return None;
+    }
+    for _ in 0..FACET_SLICES_MAX {
+        // A damaged row must not fail the searches that do not need it.
+        let is_complete =
+            shard.peek(chat::Shard::scan_search_facets).inspect_err(|error| shard.unreadable(error)).ok()?;
+        if is_complete {
+            return shard.peek(|state, _| state.sessions_to_search(request));
+        }
+        tokio::task::yield_now().await;
+    }
+    None
 }
 
 /// The current texts of a result.

@@ -20,6 +20,8 @@ pub struct NewestCollector {
     pub by: Option<SaidBy>,
     /// Restricts the matches to those older than this position.
     pub after: Option<SearchPosition>,
+    /// Restricts the matches to these sessions, which are in ascending order.
+    pub sessions: Option<Arc<[SessionId]>>,
 }
 
 /// A match, without its text.
@@ -36,6 +38,7 @@ pub struct SegmentMatches {
     orders: (u64, u64),
     by: Option<u64>,
     after: Option<(u64, SearchPosition)>,
+    sessions: Option<Arc<[SessionId]>>,
     columns: Columns,
     kept: Vec<(u64, DocId)>,
     /// The number of matches that may be kept before the oldest are dropped.
@@ -52,11 +55,15 @@ struct Columns {
 }
 
 impl Columns {
-    fn place(&self, doc: DocId) -> SearchPosition {
+    fn session(&self, doc: DocId) -> SessionId {
         let (high, low) = (self.session_high.get_val(doc), self.session_low.get_val(doc));
+        SessionId(u128::from(high) << 64 | u128::from(low))
+    }
+
+    fn place(&self, doc: DocId) -> SearchPosition {
         SearchPosition {
             ts_ms: time_of(self.order.get_val(doc)),
-            session: SessionId(u128::from(high) << 64 | u128::from(low)),
+            session: self.session(doc),
             seq: self.seq.get_val(doc),
         }
     }
@@ -84,6 +91,7 @@ impl Collector for NewestCollector {
             orders: self.orders,
             by: self.by.map(|by| by as u64),
             after: self.after.map(|after| (order(after), after)),
+            sessions: self.sessions.clone(),
             columns,
             kept: Vec::new(),
             capacity: (2 * self.limit).max(CAPACITY_MIN),
@@ -113,6 +121,9 @@ impl SegmentMatches {
             return;
         }
         if self.by.is_some_and(|by| self.columns.by.get_val(doc) != by) {
+            return;
+        }
+        if self.sessions.as_ref().is_some_and(|sessions| sessions.binary_search(&self.columns.session(doc)).is_err()) {
             return;
         }
         self.kept.push((order, doc));

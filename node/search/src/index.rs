@@ -12,10 +12,11 @@ use proto::peer::search::{SaidBy, SearchPosition};
 use serde::{Deserialize, Serialize};
 use std::io::ErrorKind;
 use std::path::Path;
+use std::sync::Arc;
 use tantivy::directory::error::OpenReadError;
 use tantivy::index::SegmentId;
 use tantivy::indexer::{IndexWriterOptions, LogMergePolicy, PreparedCommit, UserOperation};
-use tantivy::query::{EnableScoring, Query, TermQuery};
+use tantivy::query::{BooleanQuery, EnableScoring, Query, TermQuery};
 use tantivy::schema::IndexRecordOption;
 use tantivy::{Index as Tantivy, IndexReader, IndexSettings, IndexWriter, ReloadPolicy, TantivyError};
 
@@ -27,6 +28,9 @@ const MERGE_SEGMENTS_MIN: usize = 8;
 const MERGE_LAYER_DOCUMENTS_MIN: u32 = 1_000;
 /// Segments with more documents than this are not merged: merging them again and again would be most of the work.
 const MERGE_DOCUMENTS_MAX: usize = 2_000_000;
+/// A search in at most this many sessions skips to their documents. That takes a lookup for each session and segment,
+/// so with more it is cheaper to check the session of each match.
+const SESSION_LOOKUPS_MAX: usize = 32;
 
 /// Why an index cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -100,6 +104,8 @@ pub struct Search<'a> {
     pub from_ms: Option<u64>,
     pub to_ms: Option<u64>,
     pub after: Option<SearchPosition>,
+    /// Restricts the search to these sessions, which are in ascending order.
+    pub sessions: Option<&'a [SessionId]>,
     pub limit: usize,
 }
 
@@ -184,7 +190,12 @@ impl Index {
     /// # Errors
     /// `IndexError`.
     pub fn search(&self, search: &Search<'_>) -> Result<Vec<Candidate>, IndexError> {
-        let query = query(&self.fields, search.site, search.wanted);
+        let mut query = query(&self.fields, search.site, search.wanted);
+        if let Some(sessions) = search.sessions.filter(|sessions| sessions.len() <= SESSION_LOOKUPS_MAX) {
+            let terms = sessions.iter().map(|session| self.fields.session(*session)).collect();
+            let in_sessions: Box<dyn Query> = Box::new(BooleanQuery::new_multiterms_query(terms));
+            query = Box::new(BooleanQuery::intersection(vec![in_sessions, query]));
+        }
         let last = search.to_ms.map_or(Some(u64::MAX), |to_ms| lowest_order_key(to_ms).checked_sub(1));
         let Some(last) = last else { return Ok(Vec::new()) };
         let newest = NewestCollector {
@@ -192,6 +203,7 @@ impl Index {
             orders: (search.from_ms.map_or(0, lowest_order_key), last),
             by: search.by,
             after: search.after,
+            sessions: search.sessions.map(Arc::from),
         };
         Ok(self.reader.searcher().search(&*query, &newest)?)
     }

@@ -22,7 +22,7 @@ fn message(site: SiteId, session: u128, seq: u64, text: &str) -> IndexedMessage<
 }
 
 fn search<'a>(wanted: Option<&'a ParsedQuery>, site: SiteId) -> Search<'a> {
-    Search { site, wanted, by: None, from_ms: None, to_ms: None, after: None, limit: 100 }
+    Search { site, wanted, by: None, from_ms: None, to_ms: None, after: None, sessions: None, limit: 100 }
 }
 
 /// The seqs of the results, newest first.
@@ -183,6 +183,35 @@ fn search_filters_by_author_and_time() {
     assert_eq!(seqs(Search { to_ms: Some(0), ..base() }), []);
     assert_eq!(seqs(Search { from_ms: Some(u64::MAX), ..base() }), []);
     assert_eq!(seqs(Search { to_ms: Some(u64::MAX), limit: 1, ..base() }), [(4, SaidBy::Note)]);
+}
+
+#[test]
+fn search_in_sessions_equals_their_part_of_the_whole_search() {
+    let dir = tempfile::tempdir().unwrap();
+    let text = |seq: u64| if seq % 7 < 2 { "other words" } else { "late parcel" };
+    let all: Vec<_> = (1..=400_u64).map(|seq| message(SITE, u128::from(seq % 100), seq, text(seq))).collect();
+    let (index, _writer) = index_of(dir.path(), &all);
+    for words in ["parcel", "late parcel", "\"late parcel\"", ""] {
+        let wanted = ParsedQuery::read(words).unwrap();
+        let whole = index.search(&Search { limit: 400, ..search(wanted.as_ref(), SITE) }).unwrap();
+        for count in [0, 1, 5, 45_u128] {
+            let sessions: Vec<SessionId> = (0..count).map(|n| SessionId((2 * n) << 100)).collect();
+            let expected: Vec<Candidate> =
+                whole.iter().filter(|hit| sessions.contains(&hit.place.session)).copied().collect();
+            let mut read: Vec<Candidate> = Vec::new();
+            loop {
+                let after = read.last().map(|hit| hit.place);
+                let base = search(wanted.as_ref(), SITE);
+                let page =
+                    index.search(&Search { sessions: Some(sessions.as_slice()), after, limit: 7, ..base }).unwrap();
+                if page.is_empty() {
+                    break;
+                }
+                read.extend(page);
+            }
+            assert_eq!(read, expected, "{words} in {count} sessions");
+        }
+    }
 }
 
 #[test]
