@@ -54,6 +54,7 @@ use node_sockets::notices::{self, AgentActivityRequest, NoticeRecipientsRequest}
 use node_sockets::reads::customer_activity::{self, KeeperRequest, LastActivityRequest};
 use node_sockets::reads::customers::{
     self, CustomerBatchRequest, CustomerRequest, DirectoryScanRequest, MatchesRequest, SessionPrefixRequest,
+    SessionTimesRequest,
 };
 use node_sockets::reads::earlier_messages;
 use node_sockets::reads::filtered::{self, FilteredRequest};
@@ -184,6 +185,7 @@ handlers! {
     CustomersRequest => |request| read(node, move |node| inbox::local_customers(node, &request.0)).await,
     CustomerRequest => |request| customers::inspect(node, request.site, request.session).await,
     CustomerBatchRequest => |request| customers::inspect_batch(node, request).await,
+    SessionTimesRequest => |request| customers::inspect_times(node, request).await,
     LastActivityRequest => |request| customer_activity::inspect(node, request.session).await,
     KeeperRequest => |request| customer_activity::keeper(node, request.session).await,
     MatchesRequest => |request| read(node, move |node| customers::local_matches(node, &request)).await,

@@ -56,6 +56,8 @@ const compose = (shop: Shop, nth: number, send: (text: string) => Promise<unknow
   return {
     prepare: async () => {
       await shop.show('Your inbox')
+      // The inbox can sort its rows again until it has loaded.
+      await shop.meter.waitForQuiet()
       await shop.open('Your inbox', nth % ROWS)
     },
     run: async () => {
@@ -78,6 +80,32 @@ const knownAddress = (shop: Shop, nth: number) => addressOf(1 + (nth % Math.floo
 const lastMonth = () => `from=${day(-30)}&to=${day(1)}`
 const day = (offset: number) => new Date(Date.now() + offset * 86_400_000).toISOString().slice(0, 10)
 const frequentCustomer = async (shop: Shop) => `customers/${await shop.sessionOf(LONG_THREAD)}`
+
+/** The path of a queued ticket. Those in the older half are neither the frequent customer's nor an agent's. */
+const queuedTicket = async (shop: Shop, nth: number) =>
+  `conversations/${await shop.sessionOf(LONG_THREAD + 1 + (nth % Math.floor(shop.size.tickets / 2 - 1)))}`
+
+const postToTicket =
+  (route: string, body: (shop: Shop) => object) =>
+  async (shop: Shop, nth: number): Promise<Step> => {
+    const path = `${await queuedTicket(shop, nth)}/${route}`
+    const sent = body(shop)
+    return { run: () => shop.site.api('POST', path, sent) }
+  }
+
+/** Searches until a page has the customer, because an empty page need not be the last. */
+async function findByName(shop: Shop, name: string): Promise<void> {
+  const query = new URLSearchParams({ q: name })
+  for (;;) {
+    const page = await shop.site.api<{ customers: { name: string | null }[]; next: string | null }>(
+      'GET',
+      `customers?${query}`,
+    )
+    if (page.customers.some(customer => customer.name?.startsWith(`${name} `))) return
+    if (!page.next) throw new Error(`${name} is not found`)
+    query.set('after', page.next)
+  }
+}
 
 const CONSOLE_READS: Action[] = [
   { name: CONNECT_FEW, agent: 'alder', step: connect },
@@ -121,7 +149,9 @@ const CONSOLE_READS: Action[] = [
         await shop.page.getByRole('combobox').fill(word)
         await shop.page.getByRole('option', { name: 'See all results' }).click()
         await shop.page.getByRole('dialog').waitFor({ state: 'hidden' })
-        await shop.page.getByRole('option').locator('mark', { hasText: word }).first().waitFor()
+        // The inbox's rows can have the word too. A row that matches by its customer's name has no highlighted snippet.
+        const results = shop.page.locator('[role="listbox"]:not([aria-label*="Your inbox"])')
+        await results.getByRole('option').filter({ hasText: word }).first().waitFor()
       },
     }),
   },
@@ -143,6 +173,14 @@ const API_CALLS: Action[] = [
   { name: 'REST: count conversations', step: get(() => 'inbox/counts') },
   { name: 'REST: list customers', step: get(() => 'customers') },
   { name: 'REST: search customers', step: get((shop, nth) => `customers?q=${knownAddress(shop, nth)}`) },
+  {
+    name: 'REST: search customers by name',
+    step: (shop, nth) => {
+      // The highest numbers are part of no other name.
+      const customer = Math.floor(shop.size.tickets / 2) - (nth % Math.floor(shop.size.tickets / 8))
+      return { run: () => findByName(shop, `Buyer ${customer}`) }
+    },
+  },
   { name: 'REST: search messages', step: get((shop, nth) => `search?q=${commonWord(shop, nth)}`) },
   {
     name: 'REST: search with a rare label',
@@ -197,6 +235,38 @@ const API_CALLS: Action[] = [
         text: shop.texts.text(),
       }
       return { run: () => shop.site.api('POST', 'tickets', ticket) }
+    },
+  },
+  { name: 'REST: add a label', writes: true, step: postToTicket('events', () => ({ label: { label: 'checked' } })) },
+  {
+    name: 'REST: add a note',
+    writes: true,
+    step: postToTicket('events', shop => ({ note: { text: shop.texts.text() } })),
+  },
+  {
+    name: 'REST: assign a ticket',
+    writes: true,
+    step: postToTicket('transfer', () => ({ agent: 'alder', force: true })),
+  },
+  {
+    name: 'REST: snooze a ticket',
+    writes: true,
+    step: async (shop, nth) => {
+      // Only its owner can snooze a ticket. Fern takes one for this, so that her inbox stays as it is.
+      const ticket = await queuedTicket(shop, nth)
+      await shop.site.api('POST', `${ticket}/transfer`, { agent: 'fern', force: true })
+      await shop.meter.waitForQuiet()
+      const snooze = { conversation: 1, until: Date.now() + 86_400_000 }
+      return { run: () => shop.site.api('POST', `${ticket}/events`, { snooze }) }
+    },
+  },
+  {
+    name: 'REST: rename a frequent customer',
+    writes: true,
+    step: async (shop, nth) => {
+      const customer = await frequentCustomer(shop)
+      // Each ticket stores a copy of the name, so that its shard can list and search it alone.
+      return { run: () => shop.site.api('PUT', customer, { name: `Regular ${nth}` }), rows: shop.size.frequentTickets }
     },
   },
   {

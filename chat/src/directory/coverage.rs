@@ -157,7 +157,7 @@ impl Reader<'_> {
     ) -> Result<Vec<(u128, SessionId)>, ApplyError> {
         let keys: BTreeSet<u128> = keys.iter().take(DIRECTORY_PAGE_MAX).copied().collect();
         let mut page = Vec::new();
-        for first in keys {
+        for first in self.with_rows(Section::Related, &keys)? {
             let start = match after {
                 Some((key, _)) if first < key => None,
                 Some((key, thread)) if first == key => thread.0.checked_add(1),
@@ -170,5 +170,45 @@ impl Reader<'_> {
             }
         }
         Ok(page)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::directory::store::Directory;
+    use crate::tests::world::TestRows;
+
+    const SITE: SiteId = SiteId(1);
+
+    fn key(first: u128, last: u128) -> Key {
+        Key { site: SITE, section: Section::Related, first, last }
+    }
+
+    fn stored(keys: impl IntoIterator<Item = Key>) -> TestRows {
+        TestRows { map: keys.into_iter().map(|key| (key.bytes(), Vec::new())).collect(), ..TestRows::default() }
+    }
+
+    #[test]
+    fn keys_without_related_threads_share_one_scan() {
+        let directory = Directory::new();
+        let rows = stored([key(55, 1), key(1_000, 2), key(1_005, 3)]);
+        let keys: Vec<u128> = (0..250).map(|nth| nth * 10).collect();
+        let page = Reader { directory: &directory, rows: &rows, site: SITE }.related(&keys, None).unwrap();
+        assert_eq!(page, [(1_000, SessionId(2))]);
+        assert_eq!(rows.reads.get(), 2);
+    }
+
+    #[test]
+    fn related_threads_are_found_among_many_stored_and_unwritten_rows() {
+        let other_site = Key { site: SiteId(2), ..key(900, 1) };
+        let rows = stored((0..100).map(|first| key(first, 1)).chain([key(50, 2), other_site]));
+        let mut directory = Directory::new();
+        directory.put(key(70, 1), None);
+        directory.put(key(500, 3), Some(DirectoryRow::Mark));
+        let reader = Reader { directory: &directory, rows: &rows, site: SITE };
+        let page = reader.related(&[900, 500, 99, 70, 50, 9, 8, 0], None).unwrap();
+        let expected = [(0, 1), (8, 1), (9, 1), (50, 1), (50, 2), (99, 1), (500, 3)];
+        assert_eq!(page, expected.map(|(first, thread)| (first, SessionId(thread))));
     }
 }

@@ -13,11 +13,14 @@ use bincode::{Decode, Encode};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::Mail;
 use proto::model::directory::{Identifier, Identifiers, LinkKind};
+use std::collections::BTreeSet;
 
 /// The site of the rows that belong to the whole shard.
 pub(crate) const NO_SITE: SiteId = SiteId(0);
 /// The approximate size of a typical row in memory, in bytes.
 const ROW_BYTES: usize = 256;
+/// How many unwanted rows in a row a scan steps over. A new scan that starts after them costs about as much.
+const SKIPS_MAX: usize = 8;
 
 /// The sections of a directory. Each comment describes the `first` and `last` parts of the section's keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -220,6 +223,38 @@ impl Reader<'_> {
 
     pub(crate) fn list(self, section: Section, first: u128, limit: usize) -> Result<Vec<SessionId>, ApplyError> {
         self.directory.scan(self.rows, Key { site: self.site, section, first, last: 0 }, limit)
+    }
+
+    /// Those of `firsts` that may have rows in the section, in ascending order. One scan serves all that are close
+    /// together, so in a sparse section the cost does not depend on their number.
+    pub(crate) fn with_rows(self, section: Section, firsts: &BTreeSet<u128>) -> Result<BTreeSet<u128>, ApplyError> {
+        let key_of = |first: u128| Key { site: self.site, section, first, last: 0 };
+        let is_in_memory = |first: &u128| {
+            let from = key_of(*first);
+            self.directory.table.range(from).next().is_some_and(|(key, _)| Key { last: 0, ..*key } == from)
+        };
+        let mut found: BTreeSet<u128> = firsts.iter().copied().filter(is_in_memory).collect();
+        let mut rest = firsts.iter().copied().peekable();
+        while let Some(&first) = rest.peek() {
+            let start = key_of(first).bytes();
+            let prefix = &start[..start.len() - 2 * size_of::<u128>()];
+            let mut skips = 0;
+            self.rows.scan(prefix, Some(&start), false, &mut |key, _| {
+                let Some(stored) = key[prefix.len()..].first_chunk::<16>() else { return true };
+                let stored = u128::from_be_bytes(*stored);
+                skips += 1;
+                while let Some(wanted) = rest.next_if(|wanted| *wanted <= stored) {
+                    found.extend((wanted == stored).then_some(wanted));
+                    skips = 0;
+                }
+                skips < SKIPS_MAX && rest.peek().is_some()
+            })?;
+            if skips < SKIPS_MAX {
+                // The section has ended, or nothing is left to look for.
+                break;
+            }
+        }
+        Ok(found)
     }
 
     pub(crate) fn node(self, session: SessionId) -> Result<Node, ApplyError> {

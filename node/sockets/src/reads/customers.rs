@@ -2,7 +2,7 @@
 
 use super::inbox::peek;
 use crate::calls::sessions::SessionState;
-use crate::calls::shards::{local_shard, read_as_leader};
+use crate::calls::shards::{local_shard, read_as_leader, unreadable};
 use crate::site::desk::ChannelName;
 use cluster::node::ClusterNode;
 use node_base::http::problem::Problem;
@@ -129,6 +129,37 @@ pub async fn inspect_batch(
         Ok(found)
     });
     read.await
+}
+
+/// Requests the time of the last activity of each of these sessions, which are in one shard. It is `None` for a session
+/// without a conversation. Version 7.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct SessionTimesRequest {
+    pub site: SiteId,
+    pub sessions: Vec<SessionId>,
+}
+
+impl PeerRequest for SessionTimesRequest {
+    const NAME: &str = "session_times";
+    type Response = Vec<Option<u64>>;
+}
+
+/// Confirms leadership once, and unlocks the shard's state after each [`BATCH_MAX`] sessions.
+/// # Errors
+/// This node does not lead the shard.
+pub async fn inspect_times(node: &ClusterNode, request: SessionTimesRequest) -> Result<Vec<Option<u64>>, Problem> {
+    let Some(&first) = request.sessions.first() else { return Ok(Vec::new()) };
+    let shard = local_shard(node, Target::Session(first), "session")?;
+    read_as_leader(&shard, "session", |_, _| Ok(())).await?;
+    let mut times = Vec::new();
+    for batch in request.sessions.chunks(BATCH_MAX) {
+        let read = shard.peek(|state, rows| {
+            let last_ms = |session: &SessionId| state.customer_last_ms(rows, request.site, *session);
+            batch.iter().map(last_ms).collect::<Result<Vec<_>, _>>()
+        });
+        times.extend(read.map_err(|error| unreadable(&shard, &error))?);
+    }
+    Ok(times)
 }
 
 /// Asks which of these sessions match the words of a search.

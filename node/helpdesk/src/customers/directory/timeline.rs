@@ -30,7 +30,7 @@ const LIMIT_MAX: usize = 200;
 /// How many listings a node keeps the order of, and how many positions of 32 bytes beside the newest listing's.
 const ORDERS_MAX: usize = 64;
 const POSITIONS_MAX: usize = 640_000;
-/// How many sessions are in memory at once while a listing is sorted.
+/// How many sessions are read at once while a listing is sorted.
 const SESSIONS_PER_READ: usize = 1_000;
 
 pub fn routes() -> Vec<Route<Access>> {
@@ -129,19 +129,14 @@ fn parse_cursor(text: &str) -> Option<(Position, u64)> {
     Some(((at_ms.parse().ok()?, session.parse().ok()?, false), began_ms.parse().ok()?))
 }
 
-/// Reads all sessions that have the customer's data, and returns those with conversations.
+/// The sessions that have the customer's data and conversations. Only their own shards know when they were last active.
 async fn positions(app: &App, site: SiteId, tree: &Tree) -> Result<Vec<Position>, Problem> {
     let mut all = Vec::new();
     let covered = coverage(app, site, tree, &members_of(tree)).await?;
     let foreign: BTreeSet<SessionId> = covered.linked.iter().chain(&covered.participant_in).copied().collect();
     for sessions in [covered.sessions(), covered.participant_in].concat().chunks(SESSIONS_PER_READ) {
-        let found = view::read_all(app, site, sessions.to_vec()).await?;
-        all.extend(
-            found
-                .iter()
-                .filter(|(one, _)| one.conversations > 0)
-                .map(|(one, _)| (one.at_ms, one.session, foreign.contains(&one.session))),
-        );
+        let times = view::read_times(app, site, sessions.to_vec()).await?;
+        all.extend(times.into_iter().map(|(at_ms, session)| (at_ms, session, foreign.contains(&session))));
     }
     Ok(all)
 }

@@ -9,7 +9,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_sockets::calls::ask::{ask, leader_of};
-use node_sockets::reads::customers::{BATCH_MAX, Customer, CustomerBatchRequest, MatchesRequest};
+use node_sockets::reads::customers::{BATCH_MAX, Customer, CustomerBatchRequest, MatchesRequest, SessionTimesRequest};
 use proto::ids::{SessionId, ShardId, SiteId};
 use proto::log::command::Target;
 use proto::model::directory::{Source, Tree};
@@ -18,6 +18,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// How many sessions one request compares with a search.
 const SESSIONS_PER_MATCH: usize = 1_000;
+/// How many sessions one request gets the times of.
+const TIMES_PER_READ: usize = 256;
 
 /// The root of the session's customer with only its own details, and the tree.
 pub async fn root(app: &App, site: SiteId, session: SessionId) -> Result<(Customer, Tree), Problem> {
@@ -66,7 +68,7 @@ pub(super) async fn read_all(
         let found: Vec<_> = reads.buffered(READS_IN_FLIGHT).try_collect().await?;
         return Ok(found.into_iter().flatten().collect());
     }
-    let batches = batches(&sessions, |session| app.cluster.router.shard_of(Target::Session(session)));
+    let batches = batches(&sessions, BATCH_MAX, |session| app.cluster.router.shard_of(Target::Session(session)));
     let reads = stream::iter(batches).map(|(shard, sessions)| async move {
         Box::pin(ask(app, leader_of(app, shard)?, &CustomerBatchRequest { site, sessions })).await
     });
@@ -75,15 +77,41 @@ pub(super) async fn read_all(
     Ok(sessions.iter().filter_map(|session| found.get(session).cloned()).collect())
 }
 
+/// The time of the last activity of each session that has conversations, in no order. It is much cheaper than
+/// [`read_all`].
+pub(super) async fn read_times(
+    app: &App,
+    site: SiteId,
+    sessions: Vec<SessionId>,
+) -> Result<Vec<(u64, SessionId)>, Problem> {
+    if !app.cluster.has(Feature::PastConversations) {
+        let found = read_all(app, site, sessions).await?.into_iter().map(|(one, _)| one);
+        return Ok(found.filter(|one| one.conversations > 0).map(|one| (one.at_ms, one.session)).collect());
+    }
+    let batches = batches(&sessions, TIMES_PER_READ, |session| app.cluster.router.shard_of(Target::Session(session)));
+    let reads = stream::iter(batches).map(|(shard, sessions)| async move {
+        let request = SessionTimesRequest { site, sessions };
+        let times: Vec<Option<u64>> = Box::pin(ask(app, leader_of(app, shard)?, &request)).await?;
+        let found = times.into_iter().zip(request.sessions).filter_map(|(at_ms, session)| Some((at_ms?, session)));
+        Ok::<_, Problem>(found.collect::<Vec<_>>())
+    });
+    let found: Vec<Vec<(u64, SessionId)>> = reads.buffered(READS_IN_FLIGHT).try_collect().await?;
+    Ok(found.concat())
+}
+
 /// Divides the sessions among as few requests as possible.
-fn batches(sessions: &[SessionId], shard_of: impl Fn(SessionId) -> ShardId) -> Vec<(ShardId, Vec<SessionId>)> {
+fn batches(
+    sessions: &[SessionId],
+    batch_max: usize,
+    shard_of: impl Fn(SessionId) -> ShardId,
+) -> Vec<(ShardId, Vec<SessionId>)> {
     let mut by_shard: BTreeMap<ShardId, Vec<SessionId>> = BTreeMap::new();
     for &session in sessions {
         by_shard.entry(shard_of(session)).or_default().push(session);
     }
     let mut batches = Vec::new();
     for (shard, sessions) in by_shard {
-        batches.extend(sessions.chunks(BATCH_MAX).map(|batch| (shard, batch.to_vec())));
+        batches.extend(sessions.chunks(batch_max).map(|batch| (shard, batch.to_vec())));
     }
     batches
 }
@@ -264,7 +292,7 @@ mod tests {
     fn five_hundred_sessions_take_three_requests_per_shard() {
         let sessions: Vec<SessionId> = (0..500).map(SessionId).collect();
         let shard_of = |session: SessionId| ShardId(1 + session.0 as u32 % 6);
-        let batches = batches(&sessions, shard_of);
+        let batches = batches(&sessions, BATCH_MAX, shard_of);
         assert_eq!(batches.len(), 3 * 6);
         assert_eq!(batches.iter().map(|(_, batch)| batch.len()).sum::<usize>(), 500);
         assert!(batches.iter().all(|(shard, batch)| batch.iter().all(|session| shard_of(*session) == *shard)));
