@@ -11,9 +11,9 @@ type Counts = Map<string, number>
 
 /** As in `bench/src/crowd/visitor.rs`. */
 const QUESTIONS = 5
-/** The requests that repeat with time, and not with each conversation. `large-site.test.ts` checks those. */
+/** The requests that repeat with time, and not with each conversation. Tests in `console/desk/` check those. */
 const PERIODIC =
-  /^frame ping$|^GET \/v1\/(inbox|desk|agents|labels|attributes|me|sla|end-to-end|search|mailboxes|knowledge)$/
+  /^frame ping$|^GET \/v1\/(inbox|desk|agents|labels|attributes|me|sla|end-to-end|search|mailboxes|knowledge|visitors\/online)$/
 /** The console asks for suggested replies only on a site with a knowledge base, which the benchmark's site lacks. */
 const SUGGESTIONS = 'POST /v1/conversations/{session}/suggestions'
 /** The console combines requests that are due within moments, and polls a visitor's presence. */

@@ -436,7 +436,7 @@ export class Conversation extends Observable<ConversationState> {
   }
 
   /** An event often arrives beside a view that includes it: the first one, or that of the agent's own write. */
-  #refreshUnlessFetched(seq: number) {
+  refreshUnlessFetched(seq: number): void {
     this.#heads.needed = Math.max(this.#heads.needed, seq)
     void (this.#refreshing ?? Promise.resolve()).then(() => {
       if (this.#heads.fetched < this.#heads.needed && (this.#view || !this.#isNotFound)) this.#refreshLater()
@@ -488,7 +488,8 @@ export class Conversation extends Observable<ConversationState> {
     const isContiguous = this.#log.push(event)
     if (isContiguous && this.#view) this.#view = applyEvent(this.#view, event)
     const changesLimits = this.#view?.link && (event.delivery || event.from?.kind === 'visitor')
-    if (!isContiguous || changesLimits || !this.#view || needsRefresh(event)) this.#refreshUnlessFetched(event.seq)
+    if (!isContiguous || changesLimits || !this.#view || needsRefresh(event, this.#view))
+      this.refreshUnlessFetched(event.seq)
     this.#changed()
   }
 
@@ -662,7 +663,7 @@ export class Conversation extends Observable<ConversationState> {
     const own = ownEvent(body, { session: this.session, seq, ts }, this.#options.me, files)
     const event = withStoredText({ ...own, encrypted: sealed?.encrypted }, text)
     // A message from an earlier page can be acknowledged before the history has loaded. The log must not start with it.
-    if (this.#log.cursor === undefined) this.#refreshUnlessFetched(seq)
+    if (this.#log.cursor === undefined) this.refreshUnlessFetched(seq)
     else if (!this.#log.get(seq)) this.push(event)
   }
 }

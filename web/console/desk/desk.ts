@@ -25,7 +25,8 @@ import { Conversation } from './conversation.ts'
 import { type DeskState, initialState } from './desk-state.ts'
 import { Drafts } from './drafts.ts'
 import { DeskEncryption } from './encryption.ts'
-import type { InboxRow } from './inbox-row.ts'
+import { endsLiveChat, type InboxRow } from './inbox-row.ts'
+import { OnlineVisitors } from './online-visitors.ts'
 import { isClaimable, isTicket } from './ownership.ts'
 import { MAX_AGE_MS, PUSH_TIMEOUT_MS, pollInterval, reloadInterval } from './poll-interval.ts'
 import { Replies } from './replies.ts'
@@ -90,6 +91,7 @@ export class Desk extends Observable<DeskState> {
   readonly suggestedReplies: SuggestedReplies
   readonly assist: Assist
   readonly tickets: Tickets
+  readonly online: OnlineVisitors
   readonly encryption: DeskEncryption
   readonly account: Account
   #options: DeskOptions
@@ -132,6 +134,7 @@ export class Desk extends Observable<DeskState> {
     this.replies = new Replies(this.api, account.site)
     this.suggestedReplies = new SuggestedReplies(this.api)
     this.tickets = new Tickets(this.api, () => this.#state.people.length)
+    this.online = new OnlineVisitors(this.api)
     this.assist = new Assist(this.api)
     this.encryption = new DeskEncryption(this.api, this.#store, account.agent)
     this.encryption.subscribe(() => {
@@ -206,6 +209,7 @@ export class Desk extends Observable<DeskState> {
     clearTimeout(this.#refreshTimer)
     this.drafts.stop()
     this.tickets.stop()
+    this.online.setVisible([])
     this.#toLoad.clear()
     for (const conversation of this.#conversations.values()) conversation.stop()
   }
@@ -270,6 +274,7 @@ export class Desk extends Observable<DeskState> {
 
   #updateMine(conversation: Conversation) {
     const { session, head } = conversation
+    this.online.add(session, conversation.pane.values.presence)
     if (conversation.isMine && head !== undefined && !this.#followed.has(session)) {
       // The node follows a deferred ticket once a ping names it.
       if (this.#connection.request('ping', { heads: [{ session, seq: head }] })) this.#followed.add(session)
@@ -655,9 +660,14 @@ export class Desk extends Observable<DeskState> {
     this.#followed.add(event.session)
     if (event.seq <= (this.#replayHeads.get(event.session) ?? 0) && this.#conversations.has(event.session)) return
     const conversation = this.conversation(event.session)
+    const { head, pane } = conversation
+    if (head === undefined || (event.agent === this.account.agent && event.seq > head)) pane.preload()
     // Fetch the history first. Otherwise the log and the row would lack the messages from before a transfer.
-    if (conversation.head === undefined && event.seq > 1) void conversation.refresh()
-    else conversation.push(event)
+    if (head === undefined && event.seq > 1)
+      return void (conversation.isRefreshing ? conversation.refreshUnlessFetched(event.seq) : conversation.refresh())
+    conversation.push(event)
+    const view = event.kind === 'closed' && event.seq === conversation.head && conversation.state.view
+    if (view && conversation.row && endsLiveChat(event, view)) this.tickets.endChat(conversation.row)
   }
 
   #applySeat({ state, offers, mentions = [] }: Seat) {

@@ -181,8 +181,11 @@ export function applyEvent(view: ConversationView, event: SessionEvent): Convers
       return { ...view, head, state: 'waiting', agent: null, snoozed_until_ms: null }
     case 'snoozed':
       return { ...view, head, state: 'snoozed', agent: null, snoozed_until_ms: event.until ?? null }
-    case 'closed':
-      return { ...view, head, state: 'closed', agent: null }
+    case 'closed': {
+      const { $unread: _, $left: __, ...conversation } = view.attributes.conversation
+      const attributes = { ...view.attributes, conversation }
+      return { ...view, head, state: 'closed', agent: null, conversation: null, snoozed_until_ms: null, attributes }
+    }
     case 'label': {
       const others = view.labels.filter(label => label !== event.label)
       return { ...view, head, labels: event.on === false ? others : [...others, event.label ?? ''] }
@@ -192,9 +195,15 @@ export function applyEvent(view: ConversationView, event: SessionEvent): Convers
   }
 }
 
+/** Whether a person has ended a live chat. The system also closes one when it merges or erases the session. */
+export const endsLiveChat = ({ kind, by }: SessionEvent, view: ConversationView) =>
+  kind === 'closed' && (by?.kind === 'visitor' || by?.kind === 'agent') && !isTicket(view) && !view.bot
+
 /** Whether the event changes more of the session than `applyEvent` can derive from it. */
-export const needsRefresh = ({ kind }: SessionEvent) =>
-  ['assigned', 'queued', 'reopened', 'snoozed', 'closed', 'attribute', 'rated', 'merged', 'erased'].includes(kind)
+export const needsRefresh = (event: SessionEvent, view: ConversationView) =>
+  event.kind === 'closed'
+    ? !endsLiveChat(event, view)
+    : ['assigned', 'queued', 'reopened', 'snoozed', 'attribute', 'rated', 'merged', 'erased'].includes(event.kind)
 
 /**
  * Returns the number of a session's newest conversation, given all its events. Nodes report this number only while a

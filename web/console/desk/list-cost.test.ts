@@ -278,3 +278,15 @@ test('a viewer stays signed in when the socket refuses them before their role is
   await open()
   expect([isSignedOut, desk.state.connection, desk.state.isSeatLoaded]).toEqual([false, 'online', true])
 })
+
+test('a chat that its visitor ends leaves the list without being loaded again', async () => {
+  site.visitor('chat', 'Hello')
+  site.assign('chat')
+  await open()
+  site.urls.length = 0
+  // The event overtakes the change of the list.
+  const by = { kind: 'visitor', id: 'v-chat' } as const
+  site.push({ event: { session: 'chat', seq: 3, ts: Date.now(), kind: 'closed', by } })
+  await advanceTime(500)
+  expect([sessions(), loaded()]).toEqual([[], []])
+})

@@ -21,7 +21,7 @@ export class OwnList {
   /** Needed only while `#recent` has more pages. */
   #sorted = new Map<Order, Inbox>()
   #wasComplete = false
-  /** The listed rows that have made the desk load their conversation. */
+  /** The listed rows whose conversation the desk has had or loaded since they arrived. */
   #checked = new WeakSet<InboxRow>()
 
   constructor(desk: Desk, onChange: () => void) {
@@ -82,8 +82,11 @@ export class OwnList {
       // A conversation's row has no time until its events have loaded.
       rows.set(session, row?.at && listed ? mergeRows(listed, row) : (listed ?? row))
     }
-    for (const row of this.inboxes.flatMap(inbox => inbox.rows))
+    for (const row of this.inboxes.flatMap(inbox => inbox.rows)) {
       if (!rows.has(row.session)) rows.set(row.session, this.#confirm(row) ? row : undefined)
+      // If the desk loses the conversation later, its event is newer than this row.
+      else if (rows.get(row.session) && this.#desk.state.isSeatLoaded) this.#checked.add(row)
+    }
     const known = new Map(before.map(row => [row.session, row]))
     return [...rows.values()].flatMap(row => (row ? [reuseUnchanged(known.get(row.session), row)] : []))
   }

@@ -115,6 +115,63 @@ test('taking and resolving a chat use the view that they return', async () => {
   expect(takeRequests()).toEqual(['take', 'close'])
 })
 
+/** Assigns a chat whose earlier events the socket has not delivered. Its row is visible. */
+async function assignChat() {
+  site.visitor('s2', 'Hello')
+  site.tickets.push({ session: 's2', number: 8, turn: 'owed' } as Ticket)
+  desk.online.setVisible(['s2'])
+  site.assign('s2')
+  await advanceTime(100)
+  const conversation = desk.conversation('s2')
+  const showRow = () => desk.tickets.setVisible('list', conversation.row ? [conversation.row] : [])
+  conversation.subscribe(showRow)
+  showRow()
+  conversation.markRead()
+  return conversation
+}
+
+test('a chat takes one request for its row, one for its customer, and none when it ends', async () => {
+  const conversation = await assignChat()
+  await advanceTime(1000)
+  for (const part of ['customer', 'ticket', 'presence'] as const) conversation.pane.watch(part)
+  await advanceTime(3000)
+  site.append('s2', { kind: 'closed', by: { kind: 'visitor', id: 'v-s2' } })
+  await advanceTime(5000)
+  expect(site.urls.filter(({ pathname }) => pathname.endsWith('online'))).toEqual([])
+  expect(takeRequests()).toEqual(['conversation,ticket,presence', 'customer'])
+  expect(conversation.state.view).toEqual(site.sessions.get('s2')?.view)
+  expect(desk.tickets.get('s2')).toMatchObject({ number: 8, turn: 'theirs' })
+})
+
+test('a chat that is opened later loads its parts again', async () => {
+  const { pane } = await assignChat()
+  await advanceTime(4000)
+  takeRequests()
+  pane.watch('presence')
+  await advanceTime(1000)
+  expect([pane.isPreloaded, takeRequests()]).toEqual([false, ['presence']])
+})
+
+test('a chat that the system closes is loaded again', async () => {
+  await assignChat()
+  await advanceTime(4000)
+  takeRequests()
+  site.append('s2', { kind: 'closed', by: { kind: 'system' }, reason: 'merged' })
+  await advanceTime(1000)
+  expect(takeRequests()).toEqual(['conversation', 'tickets'])
+})
+
+test('an event that the first response includes causes no second request', async () => {
+  vi.stubGlobal('fetch', async (url: string, init?: RequestInit) => {
+    if (url.includes('s2/pane') && site.sessions.get('s2')?.view.head === 2) site.visitor('s2', 'Anyone?')
+    await new Promise(resolve => setTimeout(resolve, 30))
+    return site.fetch(url, init)
+  })
+  const conversation = await assignChat()
+  await advanceTime(1000)
+  expect([conversation.head, takeRequests()]).toEqual([3, ['conversation,ticket,presence']])
+})
+
 test('a missing part is retried alone, and delays nothing else', async () => {
   site.missingParts = ['customer']
   const { conversation } = await show()

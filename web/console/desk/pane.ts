@@ -1,5 +1,5 @@
 // Loads what the page shows of a conversation besides its events: the parts of `GET conversations/{session}/pane`.
-// Invariant: a part is requested only while it is displayed, and once for each change of its key.
+// Invariant: a part is requested only while it is displayed or preloaded, and once for each change of its key.
 
 import type { SiteResponse } from '../../api/schemas.ts'
 import { isTemporary, type SiteApi } from '../../api/site-api.ts'
@@ -68,6 +68,10 @@ const RULES: Record<Part, Rule> = {
 /** This delay combines the events of one write into one request. */
 const SETTLE_MS = 20
 const RETRY_MS = 3000
+/** The parts that a list shows in a conversation's row. */
+const ROW_PARTS: readonly Part[] = ['ticket', 'presence']
+/** For this long, a conversation can be opened with what was loaded for its assignment. */
+const PRELOAD_MS = 3000
 
 interface Watch {
   count: number
@@ -86,6 +90,7 @@ export class Pane {
   readonly #watches = new Map<Part, Watch>()
   #requests = 0
   #isCheckDue = false
+  #preload: 'due' | 'fresh' | null = null
 
   constructor(source: Source, api: SiteApi, onChange: () => void) {
     this.#source = source
@@ -109,6 +114,16 @@ export class Pane {
     }
   }
 
+  /** Adds the parts of a new row to the conversation's next request, so that the list needs none of its own. */
+  preload(): void {
+    this.#preload ??= 'due'
+  }
+
+  /** Whether the conversation and the parts of its row were requested a moment ago. */
+  get isPreloaded(): boolean {
+    return this.#preload === 'fresh'
+  }
+
   /** Loads the parts whose keys have changed. A refresh that is in flight checks again when it ends. */
   check(): void {
     if (this.#isCheckDue || this.#stale.length === 0) return
@@ -130,7 +145,17 @@ export class Pane {
 
   /** Loads the conversation with the stale parts. `apply` must add its events and its view to the source. */
   loadConversation(apply: (response: PaneResponse) => Promise<void>): Promise<PaneResponse> {
+    if (this.#preload === 'due') this.#watchRowParts()
     return this.#load(this.#stale, apply)
+  }
+
+  #watchRowParts() {
+    const stops = ROW_PARTS.map(part => this.watch(part))
+    this.#preload = 'fresh'
+    setTimeout(() => {
+      this.#preload = null
+      for (const stop of stops) stop()
+    }, PRELOAD_MS)
   }
 
   async #load(parts: readonly Part[], apply?: (response: PaneResponse) => Promise<void>): Promise<PaneResponse> {

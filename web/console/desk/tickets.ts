@@ -88,7 +88,18 @@ export class Tickets extends Observable<object> {
   /** Stores a ticket that arrived with its conversation, whose row is `own`. */
   add(own: Row, ticket: Ticket): void {
     const visible = this.#rows.find(({ session }) => session === own.session) ?? own
-    this.#store({ ...visible, state: own.state, ticketHead: own.ticketHead }, ticket, false)
+    const { state, ticketHead, marks } = own
+    // A chat's list may still show the row from before it was loaded.
+    this.#store({ ...visible, state, ticketHead, ...(!ticketHead && marks && { marks }) }, ticket, false)
+    this.#finishLoad()
+  }
+
+  /** Records that a person has ended this live chat, whose row is now `own`. That changes its ticket in a known way. */
+  endChat(own: Row): void {
+    const known = this.#cache.get(own.session)
+    if (!known?.ticket || !known.isComplete || known.row.state !== 'open' || !own.marks) return
+    const { conversation: _, ...marks } = own.marks
+    this.#store(own, { ...known.ticket, ...marks, turn: 'theirs', visitor_left: false }, false)
     this.#finishLoad()
   }
 

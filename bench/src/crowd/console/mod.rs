@@ -8,7 +8,7 @@ mod polls;
 use std::cell::{Cell, RefCell};
 use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, anyhow, bail, ensure};
 use everdesk_client::http;
@@ -76,7 +76,6 @@ impl Consoles {
 /// The build whose console is imitated. It is always that of the server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Build {
-    Release04,
     Release05,
     Current,
 }
@@ -114,6 +113,8 @@ struct Console {
     /// Whether the agent's own list has more than one page.
     has_more_own: Cell<bool>,
     pushes: Pushes,
+    /// The sessions whose rows the agent's list shows.
+    rows: RefCell<HashSet<String>>,
     /// The session that the agent has opened last.
     shown: RefCell<String>,
     last_question: RefCell<String>,
@@ -124,16 +125,10 @@ struct Console {
 /// A node rejects an agent.
 pub async fn start(cluster: &Cluster, token: &str, size: usize, outcomes: Rc<Outcomes>) -> anyhow::Result<Consoles> {
     let addr = &cluster.node(1).client;
-    let counts = request(addr, token, "GET", "/v1/inbox/counts?summary=true", &Value::Null).await?;
     let sla = request(addr, token, "GET", "/v1/sla", &Value::Null).await?;
     let document = request(addr, token, "GET", "/v1/openapi.json", &Value::Null).await?;
-    let build = if counts["mailboxes"].is_null() {
-        Build::Release04
-    } else if document["paths"]["/v1/conversations/{session}/pane"].is_null() {
-        Build::Release05
-    } else {
-        Build::Current
-    };
+    let build =
+        if document["paths"]["/v1/conversations/{session}/pane"].is_null() { Build::Release05 } else { Build::Current };
     let team = Rc::new(Team {
         size,
         switched_off: RefCell::default(),
@@ -160,6 +155,7 @@ pub async fn start(cluster: &Cluster, token: &str, size: usize, outcomes: Rc<Out
             event_arrived: Notify::new(),
             has_more_own: Cell::new(false),
             pushes: Pushes::default(),
+            rows: RefCell::default(),
             shown: RefCell::default(),
             last_question: RefCell::default(),
         });
@@ -274,12 +270,16 @@ impl Console {
         let (is_assigned, is_closed) = (event["kind"] == "assigned", event["kind"] == "closed");
         if is_assigned || is_closed {
             self.own_changed.notify_one();
-            self.rows_changed.notify_one();
+            if self.team.build == Build::Release05 {
+                self.rows_changed.notify_one();
+            }
         }
         if is_closed {
             loaded.remove(&session);
+            self.rows.borrow_mut().remove(&session);
             return self.spawn(tasks, async move |console| console.reload(&session, &event).await);
         }
+        self.rows.borrow_mut().insert(session.clone());
         let is_new = loaded.insert(session.clone());
         if is_assigned || (is_new && !is_question(&event)) {
             self.spawn(tasks, async move |console| console.open(&session).await);
@@ -303,12 +303,13 @@ impl Console {
 
     /// Loads a conversation and its history, and answers its last question.
     async fn open(&self, session: &str) -> anyhow::Result<()> {
+        let started = Instant::now();
         let (view, history) = self.load_conversation(session).await?;
         let question = history["events"].as_array().into_iter().flatten().rfind(|event| is_question(event));
         match question {
             Some(question) if view["agent"] == self.agent => {
-                tokio::try_join!(Box::pin(self.answer(session, question)), Box::pin(self.load_details(session, &view)))
-                    .map(drop)
+                let details = Box::pin(self.load_details(session, &view, started.elapsed()));
+                tokio::try_join!(Box::pin(self.answer(session, question)), details).map(drop)
             }
             _ => Ok(()),
         }
@@ -339,10 +340,7 @@ impl Console {
         let path = format!("/v1/conversations/{session}/events");
         let key = format!("{session}-{seq}");
         let reply = json!({ "text": text });
-        let (sent, ()) = tokio::try_join!(self.api.post(&path, &key, &reply), self.load_deadline(session))?;
-        if self.team.build == Build::Release04 {
-            self.mark_read(session, sent["seq"].as_u64().context("a reply has no seq")?).await?;
-        }
+        tokio::try_join!(self.api.post(&path, &key, &reply), self.load_deadline(session))?;
         self.load_deadline(session).await
     }
 

@@ -10,14 +10,19 @@ use super::{Build, Console};
 use crate::crowd::Activity::{self, Details, Overview, Reloads, Searches};
 
 /// The console's delay between a change and the refresh that follows it.
-const REFRESH_DELAY: Duration = Duration::from_millis(300);
+pub(super) const REFRESH_DELAY: Duration = Duration::from_millis(300);
 /// On larger sites, the console reloads lists and people less often.
 const AGENTS_AT_FULL_RATE: f64 = 200.0;
 const PRELOADED_SEATS_MAX: usize = 20;
-/// The number of rows that the console loads for a list, for the agent's own, and for either up to release 0.5.0.
+/// The number of rows that the console loads for a list, for the agent's own, and for either, or for a search,
+/// in release 0.5.0.
 const LIST_ROWS: usize = 30;
 const OWN_ROWS: usize = 50;
 const RELEASED_LIST_ROWS: usize = 100;
+/// The number of hits that a search loads at first.
+const SEARCH_HITS: usize = 30;
+/// The most sessions in one request for presence.
+const PRESENCE_SESSIONS_MAX: usize = 100;
 /// The delay between a change of the agent's conversations and the request for their totals.
 const TOTALS_DELAY: Duration = Duration::from_secs(2);
 
@@ -58,11 +63,12 @@ impl Console {
     pub(super) async fn poll(&self) {
         let never = Notify::new();
         let counts_secs = || if self.pushes.has_changes.take() { 4.0 } else { 15.0 };
-        let keys_secs = || if self.team.build == Build::Release04 { 60.0 } else { self.reload_secs(60.0) };
+        let keys_secs = || self.reload_secs(60.0);
         tokio::join!(
             self.repeat(Overview, || 5.0, &self.seat_changed, async |is_poll| self.load_desk(is_poll).await),
             self.repeat(Overview, counts_secs, &self.own_changed, async |_| self.load_counts().await),
             self.repeat(Reloads, keys_secs, &never, async |_| self.api.get("/v1/end-to-end").await.map(drop)),
+            self.repeat(Details, || 10.0, &never, async |_| self.poll_presence().await),
             self.load_tickets(),
             self.poll_totals(),
             self.repeat(Reloads, || self.reload_secs(30.0), &never, async |_| self.load_lists().await),
@@ -117,7 +123,16 @@ impl Console {
         self.api.get(&format!("/v1/inbox/counts?summary=true&max_age_ms={max_age_ms}")).await.map(drop)
     }
 
-    /// Loads the ticket of the last conversation, soon after one has begun or ended.
+    /// Checks which of the list's visitors are online. Release 0.5.0 does that whenever its rows change.
+    async fn poll_presence(&self) -> anyhow::Result<()> {
+        let sessions: Vec<String> = self.rows.borrow().iter().take(PRESENCE_SESSIONS_MAX).cloned().collect();
+        if self.team.build == Build::Current && self.loads_details() && !sessions.is_empty() {
+            self.api.get(&format!("/v1/visitors/online?sessions={}", sessions.join(","))).await?;
+        }
+        Ok(())
+    }
+
+    /// Loads the ticket of the last conversation, soon after its row has changed.
     async fn load_tickets(&self) {
         while self.team.is_on(Details) {
             self.rows_changed.notified().await;
@@ -203,8 +218,8 @@ impl Console {
             return Ok(());
         }
         let encoded = word.bytes().map(|byte| format!("%{byte:02X}")).collect::<Vec<_>>().concat();
-        let partial = if self.team.build == Build::Release04 { "" } else { "&allow_partial=true" };
-        self.api.get(&format!("/v1/search?limit=100&q={encoded}{partial}")).await?;
+        let hits = if self.team.build == Build::Current { SEARCH_HITS } else { RELEASED_LIST_ROWS };
+        self.api.get(&format!("/v1/search?limit={hits}&q={encoded}&allow_partial=true")).await?;
         self.api.get(&format!("/v1/inbox?who={encoded}")).await.map(drop)
     }
 }
