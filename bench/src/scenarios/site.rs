@@ -77,11 +77,6 @@ impl Site {
         Ok(Site { consoles, visitors, prober, cluster, token, script, outcomes })
     }
 
-    /// Disconnects everyone.
-    pub fn into_cluster(self) -> Cluster {
-        self.cluster
-    }
-
     /// Adds automation rules, and waits until they apply.
     /// # Errors
     /// A node refuses a rule.
