@@ -1,1 +1,0 @@
-import{Ar as e,qr as t,vn as n}from"./console-C7EgIouH.js";function r({text:r,query:i}){let[a,o,s]=n(r,i)??[r];return e(t,{children:[a,o&&e(`mark`,{children:o}),s]})}export{r as t};

@@ -1,1 +1,0 @@
-import{t as e}from"./modal-B_t0YOfn.js";import{t}from"./picker-COVRu1Wr.js";import{Ar as n,Gt as r}from"./console-C7EgIouH.js";function i(e){let i=r(),a=e=>{let t=i.state.dialog;e.pick(),!e.staysOpen&&i.state.dialog===t&&i.open(null)};return n(t,{...e,onPick:a,onClose:()=>i.open(null)})}function a(t){let i=r();return n(e,{...t,onClose:()=>i.open(null)})}export{i as n,a as t};

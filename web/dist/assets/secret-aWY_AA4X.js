@@ -1,1 +1,0 @@
-import{t as e}from"./code-Cok3ITDN.js";import{t}from"./sheet-Cb4yQZnq.js";import{at as n,q as r}from"./admin-BZDzd7tK.js";function i({title:i,description:a,secret:o,onClose:s}){let c=r();return n(t,{title:c(i),onClose:s,children:[n(`p`,{children:c(a)}),n(e,{text:o,label:c(i)}),n(`p`,{class:`hint`,children:c(`common.shown_once`)})]})}export{i as t};

@@ -1,1 +1,0 @@
-import{ut as e}from"./admin-BZDzd7tK.js";var t=()=>e();export{t};

@@ -1,0 +1,1 @@
+import{ut as e}from"./admin-DqvJwS2h.js";var t=()=>e();export{t};

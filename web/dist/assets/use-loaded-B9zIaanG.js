@@ -1,1 +1,0 @@
-import{Lr as e,Rr as t,Tr as n}from"./console-C7EgIouH.js";var r=3e3;function i(i,a,o=0){let[s,c]=e(null);return t(()=>{if(i===null)return;let e=!0,t=()=>a().then(t=>e&&c({key:i,value:t}),a=>{e&&(c({key:i,value:null}),n(a)&&(s=setTimeout(t,r)))}),s=setTimeout(t,o);return()=>{e=!1,clearTimeout(s)}},[i]),s?.key===i?s?.value:void 0}export{i as t};

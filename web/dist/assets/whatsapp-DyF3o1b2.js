@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./console-JBTho23e.css","./template-dialog-D7K2SA0O.css"])))=>i.map(i=>d[i]);
-import{Gt as e,Lr as t,Rr as n,Sr as r,Ut as i,kr as a}from"./console-C7EgIouH.js";var o=a(()=>r(()=>import(`./template-dialog-DiQeiD5R.js`).then(e=>e.TemplateDialog),__vite__mapDeps([0,1]),import.meta.url));function s(){let{api:r}=e().desk,a=i().me.role===`viewer`,[o,s]=t([]);return n(()=>{a||r.get(`whatsapp-numbers`).then(e=>s(e.numbers),()=>{})},[r,a]),o}export{s as n,o as t};
