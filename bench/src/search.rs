@@ -133,6 +133,7 @@ fn measure(
             from_ms: None,
             to_ms: None,
             after: None,
+            sessions: None,
             limit: LIMIT,
         };
         found += index.search(&search)?.len();

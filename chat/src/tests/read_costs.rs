@@ -1,7 +1,7 @@
 //! Tests that reads load no more rows than they need, and still see every change.
 
 use super::world::*;
-use proto::ids::{SiteId, TeamId};
+use proto::ids::{SiteId, TeamId, VisitorId};
 use proto::log::command::{Command, Party};
 use proto::model::action::Act;
 use proto::peer::search::{SearchRequest, Standing};
@@ -178,4 +178,53 @@ fn sessions_to_search_include_changes_during_the_scan_and_a_checkpoint() {
     assert_eq!(to_search(&world, &with_label("rare")), expected);
     world.checkpoint_and_evict();
     assert_eq!(to_search(&world, &with_label("rare")), expected);
+}
+
+#[test]
+fn sessions_to_search_include_a_merged_session() {
+    let closed = SearchRequest { standing: Some(Standing::Closed), ..unfiltered() };
+    for is_scanned_first in [true, false] {
+        let mut world = stored(1, "hello");
+        if is_scanned_first {
+            scan_facets(&mut world);
+        }
+        let own = session(2);
+        world.apply(Command::Identify {
+            session: own,
+            site: SITE,
+            visitor: VisitorId(2),
+            token: [9; 32],
+            proof: [2; 32],
+            until_ms: u64::MAX,
+        });
+        world.apply(Command::Merge { session: session(1), token: [7; 32], into: own });
+        world.deliver_all();
+        assert_eq!(world.shard.session(&world.rows, session(1)).unwrap().unwrap().merged_into, Some(own));
+        if !is_scanned_first {
+            world.checkpoint_and_evict();
+            scan_facets(&mut world);
+        }
+        for _ in 0..2 {
+            assert!(search(&world, 2, &closed).contains(&1));
+            for request in [&closed, &with_label("rare")] {
+                let listed = to_search(&world, request).unwrap();
+                assert!(search(&world, 2, request).iter().all(|id| listed.contains(id)), "{request:?}");
+            }
+            world.checkpoint_and_evict();
+        }
+    }
+}
+
+#[test]
+fn sessions_to_search_include_the_changes_of_a_failed_checkpoint() {
+    let mut world = stored(3, "hello");
+    world.apply(label(2, 1, "rare"));
+    drop(world.shard.begin_checkpoint());
+    world.apply(label(3, 1, "rare"));
+    world.shard.end_checkpoint(false);
+    scan_facets(&mut world);
+    for _ in 0..2 {
+        assert_eq!(to_search(&world, &with_label("rare")), Some(vec![1, 2, 3]));
+        world.checkpoint_and_evict();
+    }
 }

@@ -290,6 +290,11 @@ export class Conversation extends Observable<ConversationState> {
     return this.#refreshing !== null
   }
 
+  /** Whether the view still lacks what an event has changed, such as a mark. */
+  get isViewStale(): boolean {
+    return this.#heads.fetched < this.#heads.needed
+  }
+
   /** Fetches the conversation, its missing events and stale parts. After a temporary failure, it retries later. */
   refresh(): Promise<void> {
     if (this.#refreshing) this.#isOutdated = true
@@ -439,7 +444,7 @@ export class Conversation extends Observable<ConversationState> {
   refreshUnlessFetched(seq: number): void {
     this.#heads.needed = Math.max(this.#heads.needed, seq)
     void (this.#refreshing ?? Promise.resolve()).then(() => {
-      if (this.#heads.fetched < this.#heads.needed && (this.#view || !this.#isNotFound)) this.#refreshLater()
+      if (this.isViewStale && (this.#view || !this.#isNotFound)) this.#refreshLater()
     })
   }
 

@@ -667,7 +667,8 @@ export class Desk extends Observable<DeskState> {
       return void (conversation.isRefreshing ? conversation.refreshUnlessFetched(event.seq) : conversation.refresh())
     conversation.push(event)
     const view = event.kind === 'closed' && event.seq === conversation.head && conversation.state.view
-    if (view && conversation.row && endsLiveChat(event, view)) this.tickets.endChat(conversation.row)
+    if (view && conversation.row && endsLiveChat(event, view) && !conversation.isViewStale)
+      this.tickets.endChat(conversation.row, event.by?.kind === 'agent' ? event.by.id : null)
   }
 
   #applySeat({ state, offers, mentions = [] }: Seat) {

@@ -143,6 +143,26 @@ test('a chat takes one request for its row, one for its customer, and none when 
   expect(desk.tickets.get('s2')).toMatchObject({ number: 8, turn: 'theirs' })
 })
 
+test('a chat that an agent resolves names them without a request', async () => {
+  await assignChat()
+  await advanceTime(4000)
+  takeRequests()
+  site.append('s2', { kind: 'closed', by: { kind: 'agent', id: 'a1' } })
+  await advanceTime(1000)
+  expect([desk.tickets.get('s2')?.resolved_by, takeRequests()]).toEqual(['a1', []])
+})
+
+test('a chat that is closed as spam loads its ticket again', async () => {
+  vi.stubGlobal('document', { hidden: true })
+  await assignChat()
+  await advanceTime(4000)
+  site.tickets = [{ session: 's2', number: 8, spam: true } as Ticket]
+  site.append('s2', { kind: 'attribute', name: '$status', value: 'spam' })
+  site.append('s2', { kind: 'closed', by: { kind: 'agent', id: 'a1' } })
+  await advanceTime(6000)
+  expect(desk.tickets.get('s2')?.spam).toBe(true)
+})
+
 test('a chat that is opened later loads its parts again', async () => {
   const { pane } = await assignChat()
   await advanceTime(4000)

@@ -95,11 +95,11 @@ export class Tickets extends Observable<object> {
   }
 
   /** Records that a person has ended this live chat, whose row is now `own`. That changes its ticket in a known way. */
-  endChat(own: Row): void {
+  endChat(own: Row, resolved_by: string | null): void {
     const known = this.#cache.get(own.session)
     if (!known?.ticket || !known.isComplete || known.row.state !== 'open' || !own.marks) return
     const { conversation: _, ...marks } = own.marks
-    this.#store(own, { ...known.ticket, ...marks, turn: 'theirs', visitor_left: false }, false)
+    this.#store(own, { ...known.ticket, ...marks, turn: 'theirs', visitor_left: false, resolved_by }, false)
     this.#finishLoad()
   }
 
