@@ -1,4 +1,4 @@
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import '../ui/tokens.css'
 import '../ui/ui.css'
 import '../ui/console.css'
@@ -54,7 +54,8 @@ export function App({ nodes, locale, sso, deskOptions }: AppProps) {
     setScreen(new Screen(desk, lists))
     void desk.start().catch(() => {})
   }
-  useEffect(() => {
+  // A layout effect starts the first requests without waiting for a frame.
+  useLayoutEffect(() => {
     // This also runs when the agent signs in from another tab.
     const enter = () => {
       const account = loadAccount()
@@ -73,7 +74,7 @@ export function App({ nodes, locale, sso, deskOptions }: AppProps) {
     }
   }, [])
   useEffect(() => () => screen?.stop(), [screen])
-  useEffect(() => {
+  useLayoutEffect(() => {
     void loadConsoleTranslator(locale).then(next => {
       document.documentElement.lang = next.language
       document.documentElement.dir = next.direction

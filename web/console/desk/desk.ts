@@ -421,11 +421,10 @@ export class Desk extends Observable<DeskState> {
     clearTimeout(this.#refreshTimer)
     const isPeopleDue = Date.now() - this.#peopleLoadedAt > reloadInterval(PEOPLE_EVERY_MS, this.#state.people.length)
     if (isPeopleDue || !isPoll || this.encryption.state.status !== 'none') void this.encryption.refresh()
-    const [, people, labelList, attributeList, account, sla] = await Promise.all([
+    const [, people, labelList, account, sla] = await Promise.all([
       this.#loadSite(isPoll),
       isPeopleDue ? fetchPeople(this.api).catch(() => null) : null,
       isPeopleDue ? this.api.get<SiteResponse<'Labels'>>('labels').catch(() => null) : null,
-      isPeopleDue ? this.api.get<Pick<DeskState, 'attributes'>>('attributes').catch(() => null) : null,
       isPeopleDue && this.#isIdentified ? this.api.get<SiteResponse<'Me'>>('me').catch(() => null) : null,
       isPeopleDue ? this.api.get<SlaSettings>('sla').catch(() => null) : null,
     ])
@@ -439,11 +438,12 @@ export class Desk extends Observable<DeskState> {
     for (const conversation of new Set([...unread, ...expiring])) this.#loadInBackground(conversation)
     this.#set({
       ...labelList,
-      ...attributeList,
       ...(people && { people, me: this.#findMe(people) }),
     })
     clearTimeout(this.#refreshTimer)
     this.#refreshTimer = setTimeout(() => void this.refresh(true), pollInterval(POLL_MS))
+    // No list shows these. At the start, they would take the last of six connections from the rows' tickets.
+    if (isPeopleDue) this.#set(await this.api.get<Pick<DeskState, 'attributes'>>('attributes').catch(() => ({})))
   }
 
   #findMe(people: readonly Person[]) {

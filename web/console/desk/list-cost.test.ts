@@ -8,7 +8,9 @@ import { Screen } from '../screen.ts'
 import { FakeSite } from '../testing/fake-site.ts'
 import { Desk } from './desk.ts'
 import { Lists } from './lists.ts'
+import { OwnList } from './own-list.ts'
 import { ownRisk } from './sla.ts'
+import type { Ticket } from './tickets.ts'
 import { filterView } from './views.ts'
 
 const HOUR = 3_600_000
@@ -48,7 +50,7 @@ function addTickets(count: number, isOwned = true) {
   }
 }
 
-async function open(store: Store = memoryStore()) {
+function start(store: Store = memoryStore()) {
   isSignedOut = false
   const onLogout = () => {
     isSignedOut = true
@@ -62,6 +64,10 @@ async function open(store: Store = memoryStore()) {
   desk.subscribe(check)
   lists.subscribe(check)
   void desk.start()
+}
+
+async function open(store?: Store) {
+  start(store)
   await advanceTime(6000)
 }
 
@@ -71,8 +77,8 @@ test('connecting with 2,000 tickets loads the live chat and two pages of rows, o
   site.assign('chat', 'a1', 2 * HOUR)
   await open()
   expect(loaded()).toEqual(['chat'])
-  // The newest, those resolved today, the longest waiting, the check for changes, and the unread count twice.
-  expect(limits().sort((a, b) => b - a)).toEqual([50, 30, 30, 1, 1, 1])
+  // The newest, those resolved today, the longest waiting, the check for changes, and the unread count.
+  expect(limits().sort((a, b) => b - a)).toEqual([50, 30, 30, 1, 1])
   expect(site.requests.filter(({ path }) => path === 'me')).toHaveLength(1)
   expect(sessions().slice(0, 3)).toEqual(['chat', 't0', 't1'])
   expect(lists.state).toMatchObject({ isLoaded: true, total: 2001, ownCount: 2001 })
@@ -80,6 +86,51 @@ test('connecting with 2,000 tickets loads the live chat and two pages of rows, o
   await advanceTime(100)
   expect(sessions().slice(1, 121)).toEqual(Array.from({ length: 120 }, (_, at) => `t${at}`))
   expect(alerts).toEqual([])
+})
+
+/** Gives each request a round trip on one of six connections. */
+function slowDown(roundTrip_ms: number) {
+  const freeAt = Array.from({ length: 6 }, () => 0)
+  vi.stubGlobal('fetch', async (...args: Parameters<FakeSite['fetch']>) => {
+    const doneAt = Math.max(Date.now(), freeAt.shift() ?? 0) + roundTrip_ms
+    freeAt.push(doneAt)
+    await new Promise(resolve => setTimeout(resolve, doneAt - Date.now()))
+    return site.fetch(...args)
+  })
+}
+
+test.each([20, 2000])('with %i tickets, rows take one round trip and their subjects a second', async count => {
+  addTickets(count)
+  site.tickets = [{ session: 't0', number: 1, subject: 'Parcel' }] as unknown as Ticket[]
+  slowDown(80)
+  // A socket needs two round trips for its welcome, and the list must not wait for it.
+  site.connect = () => ({ send() {}, close() {} })
+  start()
+  desk.tickets.markOpened()
+  lists.subscribe(({ entries }) =>
+    desk.tickets.setVisible(
+      'list',
+      entries.slice(0, 15).flatMap(({ row }) => row ?? []),
+    ),
+  )
+  await advanceTime(90)
+  expect(sessions()[0]).toBe('t0')
+  await advanceTime(80)
+  expect(desk.tickets.get('t0')?.subject).toBe('Parcel')
+})
+
+test('the rows stay while a long list loads in the order of due times', async () => {
+  addTickets(200)
+  await open()
+  slowDown(80)
+  const own = new OwnList(desk, () => {})
+  void own.load()
+  await advanceTime(90)
+  const { rows } = own.inOrder('wait')
+  own.update('due')
+  expect(own.inOrder('due').rows).toBe(rows)
+  await advanceTime(90)
+  expect(own.inOrder('due')).not.toBe(own.inOrder('wait'))
 })
 
 test('a search loads one page of hits, and the rest when the agent scrolls to its end or selects all', async () => {

@@ -18,7 +18,7 @@ export class OwnList {
   #onChange: () => void
   /** By latest activity, so that a new message always brings its conversation here. */
   #recent: Inbox
-  /** Needed only while `#recent` has more pages. */
+  /** Needed only while `#recent` may have more pages. */
   #sorted = new Map<Order, Inbox>()
   #wasComplete = false
   /** The listed rows whose conversation the desk has had or loaded since they arrived. */
@@ -28,6 +28,8 @@ export class OwnList {
     this.#desk = desk
     this.#onChange = onChange
     this.#recent = this.#create('last', RECENT_ROWS)
+    // Waiting to learn whether this is needed would delay a long list by a round trip.
+    this.#sorted.set('wait', this.#create('wait'))
   }
 
   #create(order: Order, pageSize?: number) {
@@ -55,6 +57,8 @@ export class OwnList {
   /** The list whose rows are the first ones in this order. */
   inOrder(order: Order): Inbox {
     const sorted = this.#sorted.get(order)
+    // The order by due time begins once the settings have loaded, when the longest waits are already shown.
+    if (order === 'due' && !sorted?.isLoaded && this.#sorted.get('wait')?.isLoaded) return this.inOrder('wait')
     // A list that has outgrown one page keeps its rows until the sorted ones arrive.
     return sorted && (sorted.isLoaded || !this.#wasComplete) ? sorted : this.#recent
   }
@@ -64,8 +68,9 @@ export class OwnList {
     const { isLoaded, isPartial, hasMore, rows } = this.#recent
     if (isLoaded && !isPartial) this.since = hasMore ? (rows.at(-1)?.at ?? this.since) : 0
     this.#wasComplete ||= isLoaded && !hasMore
-    const wanted: (Order | null)[] = hasMore ? [this.#desk.state.hasSla ? 'due' : 'wait', shown] : []
-    for (const order of this.#sorted.keys()) if (!wanted.includes(order)) this.#sorted.delete(order)
+    const wanted: (Order | null)[] = hasMore || !isLoaded ? [this.#desk.state.hasSla ? 'due' : 'wait', shown] : []
+    const isComplete = wanted.every(order => !order || order === 'last' || this.#sorted.get(order)?.isLoaded)
+    for (const order of this.#sorted.keys()) if (isComplete && !wanted.includes(order)) this.#sorted.delete(order)
     for (const order of wanted) {
       if (!order || order === 'last' || this.#sorted.has(order)) continue
       const inbox = this.#create(order)

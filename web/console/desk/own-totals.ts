@@ -14,6 +14,8 @@ export interface Totals {
 
 /** The delay after a change. It includes the time until the node knows what the agent has read. */
 const DELAY_MS = 2000
+/** The delay of the first request, which leaves the connections to the list's rows. */
+const FIRST_DELAY_MS = 300
 /** Nothing is pushed when a conversation becomes at risk, or is read on another device. A hidden page alerts too. */
 const POLL_MS = 15_000
 
@@ -38,7 +40,8 @@ export class OwnTotals {
     this.#isNeeded = isNeeded
     this.value = null
     clearTimeout(this.#timer)
-    if (isNeeded) void this.#load()
+    this.#dueAt = Number.POSITIVE_INFINITY
+    this.refreshSoon(FIRST_DELAY_MS)
   }
 
   /** Later calls never postpone the request, so a steady stream of changes cannot freeze the totals. */

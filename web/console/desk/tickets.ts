@@ -21,6 +21,8 @@ const CHANGED_EVERY_MS = 30_000
 /** The interval for new rows after the agent has scrolled or switched lists, and for how long it applies. */
 const BROWSING_EVERY_MS = 500
 const BROWSING_MS = 3000
+/** For this long after a list has opened, its new rows are requested without a delay. */
+const OPENING_MS = 1000
 const SESSIONS_MAX = 100
 const CACHED_MAX = 2000
 
@@ -47,6 +49,7 @@ export class Tickets extends Observable<object> {
   #requestedAt = Number.NEGATIVE_INFINITY
   #dueAt = Number.POSITIVE_INFINITY
   #browsedAt = Number.NEGATIVE_INFINITY
+  #openedAt = Number.NEGATIVE_INFINITY
   #requestsInFlight = 0
   #timer: ReturnType<typeof setTimeout> | undefined
 
@@ -77,6 +80,12 @@ export class Tickets extends Observable<object> {
     this.#visible.set(part, rows)
     if (this.#copyMarks()) this.#publish()
     this.#schedule()
+  }
+
+  /** Reports that a list has opened, loaded or changed its order. Emails have no subjects until their tickets load. */
+  markOpened(): void {
+    this.#openedAt = Date.now()
+    this.markBrowsing()
   }
 
   /** Reports that the agent has scrolled or switched lists, and so waits for the rows that appear next. */
@@ -168,7 +177,8 @@ export class Tickets extends Observable<object> {
       every_ms === NEW_EVERY_MS && this.#requestsInFlight === 0 && Date.now() - this.#browsedAt < BROWSING_MS
     const pause_ms = pollInterval(reloadInterval(isAwaited ? BROWSING_EVERY_MS : every_ms, this.#agentCount()))
     if (pause_ms === Number.POSITIVE_INFINITY) return
-    const dueAt = Math.max(Date.now() + SETTLE_MS, this.#requestedAt + pause_ms)
+    const isOpening = isAwaited && Date.now() - this.#openedAt < OPENING_MS
+    const dueAt = isOpening ? Date.now() : Math.max(Date.now() + SETTLE_MS, this.#requestedAt + pause_ms)
     if (dueAt >= this.#dueAt) return
     clearTimeout(this.#timer)
     this.#dueAt = dueAt

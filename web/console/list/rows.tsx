@@ -126,7 +126,7 @@ export function Rows({ title }: { title: string }) {
     const shown = rendered.flatMap(({ row }) => (row.kind === 'entry' && !row.entry.online && row.entry.row) || [])
     tickets.setVisible('list', shown)
   })
-  useEffect(() => tickets.markBrowsing(), [lists.order, lists.isLoaded])
+  useEffect(() => tickets.markOpened(), [lists.order, lists.isLoaded])
   useEffect(() => () => tickets.setVisible('list', []), [])
 
   const isEmpty = lists.entries.length === 0 && !undo

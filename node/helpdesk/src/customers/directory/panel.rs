@@ -132,9 +132,11 @@ async fn add_customer(
         panel.suggestion = suggestion(app, site, session, known.trust).await?;
         return Ok(());
     };
+    let customer = async { if_exists(Box::pin(view::customer(app, site, root)).await) };
+    let others = Box::pin(newest_others(app, site, root, session, OTHERS_MAX + 1));
+    let (customer, mut others) = try_join(customer, others).await?;
     // A thread whose sender has no session is its own customer.
-    let customer = if_exists(view::customer(app, site, root).await)?.unwrap_or_else(|| panel.customer.clone());
-    let mut others = newest_others(app, site, root, session, OTHERS_MAX + 1).await?;
+    let customer = customer.unwrap_or_else(|| panel.customer.clone());
     panel.more = others.len() > OTHERS_MAX;
     others.truncate(OTHERS_MAX);
     panel.others = others;
