@@ -395,7 +395,7 @@ bench-guard: build ## benchmark against the baseline build or the commit BASE; f
 	@bash bench/guard.sh '$(BASE)' $(ARGS)
 
 .PHONY: bench-guard-work
-bench-guard-work: build ## like bench-guard, with a realistic workload and its own baseline; compares responses per CPU second
+bench-guard-work: build ## like bench-guard, with a realistic workload; compares responses per CPU second
 	@bash bench/guard.sh '$(BASE)' --work $(ARGS)
 
 .PHONY: bench-scenarios

@@ -3,12 +3,8 @@
 # The first argument names the commit (empty for the baseline), the others go to `everdesk-bench guard`: --levels 64,512, --rounds 9, ...
 set -euo pipefail
 
-# Move this only to a build that is faster at every level, so that small regressions cannot add up.
-baseline=47a5408d
-# The baseline for the realistic workload of `--work`.
-work_baseline=251cf97cb
-
-case " ${*:2} " in *" --work "*) baseline=$work_baseline ;; esac
+# Move this only to a build that is faster at every level and with --work, so that small regressions cannot add up.
+baseline=baf430bd0
 
 base=$(git rev-parse --verify --quiet "${1:-$baseline}^{commit}") || { echo "guard: ${1:-$baseline} is not a commit in this clone: fetch it, or set BASE" >&2; exit 1; }
 shift
