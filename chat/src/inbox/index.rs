@@ -191,7 +191,7 @@ impl Session {
     }
 
     /// Whether nothing is left but the event that records the erasure.
-    fn is_erased_entirely(&self) -> bool {
+    pub(crate) fn is_erased_entirely(&self) -> bool {
         self.erased > 0 && self.erased + 1 >= self.log.head() && self.open.is_none() && self.is_forgotten()
     }
 

@@ -192,7 +192,7 @@ impl Session {
 
     /// The team of the open conversation, or of the last one. Only reads use it.
     pub(crate) fn team(&self) -> Option<TeamId> {
-        // While a transferred conversation waits, `stats` still holds the previous team.
+        // Before version 7, while a transferred conversation waits, `stats` still holds the previous team.
         let waits_for = self.open.filter(|open| open.agent.is_none()).and_then(|open| open.team);
         waits_for.or_else(|| self.team_of(self.open.as_ref()))
     }
@@ -256,6 +256,13 @@ impl Session {
     pub(crate) fn record_team(&mut self, team: TeamId) {
         if self.stats.row.team != Some(team) {
             self.stats.change().team = Some(team);
+        }
+    }
+
+    /// Records the team that the conversation is given to, so that it stays if none of its agents is assigned.
+    pub(crate) fn record_transfer(&mut self, work: &Work, team: TeamId) {
+        if work.has(Feature::ReportCorrections) {
+            self.record_team(team);
         }
     }
 

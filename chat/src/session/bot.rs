@@ -222,6 +222,9 @@ impl Session {
         self.append(id, work, timers, EventBody::BotRecord { bot, name, record: Box::new(record) });
         self.open = Some(OpenRow { first_seq, is_requeued: true, team, ..open });
         self.count_handed_off(work);
+        if let Some(team) = team {
+            self.record_transfer(work, team);
+        }
         let usual = self.base_routing_request(work, self.last_agent.map(|agent| (agent, self.closed_ms)));
         let preferred_agent = usual.preferred_agent.or_else(|| self.link.ticket()?.expected_agent);
         let request = Box::new(RoutingRequest { team, preferred_agent, ..usual });

@@ -410,6 +410,7 @@ impl Shard {
         session.count_requeued(work, before);
         if let Some(team) = team {
             session.count_routed(work, team);
+            session.record_transfer(work, team);
         }
         let event = session.log.append(work.clock_ms, EventBody::Queued { by, conversation });
         let part = open.part + 1;

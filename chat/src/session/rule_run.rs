@@ -162,6 +162,7 @@ impl Shard {
         session.open = Some(open);
         if let Some(team) = team {
             session.count_routed(work, team);
+            session.record_transfer(work, team);
         }
         if open.snoozed.is_some() {
             session.wake_for(id, work, &mut self.timers, !work.has(OldFeature::Ownership));

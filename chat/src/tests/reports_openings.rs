@@ -5,9 +5,10 @@ use super::reports::{act, agent, all, between, hourly_sums};
 use super::reports_drilldown::assert_lists_match_figures;
 use super::reports_sla::{ANN, VISITOR, site};
 use super::world::*;
-use proto::ids::{TeamId, VisitorId};
+use proto::ids::{AgentId, TeamId, VisitorId};
 use proto::log::command::{Command, Party};
 use proto::model::action::Act;
+use proto::model::desk::TeamRules;
 use proto::model::ticket::TicketChange;
 use proto::peer::report::ReportKind;
 
@@ -104,6 +105,33 @@ fn opening_moves_to_the_team_that_the_desk_chose() {
     assert_eq!(teams, [(7, 1)]);
     world.play(true, [(30, spam(1))]);
     assert!(hourly_sums(&world, ReportKind::Team).is_empty());
+}
+
+#[test]
+fn conversation_keeps_the_last_team_it_was_given_to_from_version_7() {
+    let take = || Command::Reassign { session: session(1), agent: AgentId(ANN) };
+    for (version, expected) in [(6, TeamId(0)), (7, TeamId(2))] {
+        for last in [close(1, Party::System), take()] {
+            let mut world = site(version);
+            let rules = TeamRules { name: "two".into(), ..TeamRules::default() };
+            world.apply(Command::PutTeam { site: SITE, team: TeamId(2), rules: Some(rules) });
+            let transfer =
+                Command::Release { session: session(1), by: agent(ANN), seen: u64::MAX, team: Some(TeamId(2)) };
+            world.play(true, [(1, presence(ANN, true)), (2, say(1, VISITOR, 1, "hello")), (3, transfer), (4, last)]);
+            let view = world.shard.session(&world.rows, session(1)).unwrap().unwrap();
+            assert_eq!(view.team, Some(expected), "version {version}");
+        }
+    }
+}
+
+#[test]
+fn erased_session_has_no_time_for_the_customers_timeline() {
+    let mut world = site(7);
+    let last_ms = |world: &World| world.shard.customer_last_ms(&world.rows, SITE, session(1)).unwrap();
+    world.play(true, [(1, say(1, VISITOR, 1, "hello")), (2, close(1, Party::System))]);
+    assert!(last_ms(&world).is_some());
+    world.play(true, [(3, super::directory::erase(1))]);
+    assert_eq!(last_ms(&world), None);
 }
 
 #[test]

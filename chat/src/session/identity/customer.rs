@@ -58,12 +58,14 @@ impl Shard {
         Ok(self.with_session(rows, id, |session| (session.site == site).then(|| session.customer()))?.flatten())
     }
 
-    /// The `last_ms` of [`Shard::customer`], if the session has had a conversation.
+    /// The `last_ms` of [`Shard::customer`], if the session has had a conversation and is not completely erased.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn customer_last_ms(&self, rows: &dyn Rows, site: SiteId, id: SessionId) -> Result<Option<u64>, ApplyError> {
-        let last_ms =
-            |session: &Session| (session.site == site && session.conversations > 0).then(|| session.log.last_ms());
+        let last_ms = |session: &Session| {
+            (session.site == site && session.conversations > 0 && !session.is_erased_entirely())
+                .then(|| session.log.last_ms())
+        };
         Ok(self.with_session(rows, id, last_ms)?.flatten())
     }
 

@@ -372,6 +372,9 @@ fn reply_has_no_forward_prefix_whoever_forwarded_the_email() {
             ("RE: FW: Rug: torn", "Re: Rug: torn"),
             ("转发：Rug", "Re: Rug"),
             ("Fwd:", "Re:"),
+            ("FW: RE: [EXT] Fwd: Rug", "Re: [EXT] Rug"),
+            ("[EXT] [sales] Re: Fwd: Rug", "Re: [EXT] [sales] Rug"),
+            ("[EXT]Rug [red] Fwd: torn", "Re: [EXT]Rug [red] Fwd: torn"),
             ("Forwarder: late", "Re: Forwarder: late"),
         ] {
             let desk = Desk::with_open_threads();

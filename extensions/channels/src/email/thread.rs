@@ -63,8 +63,21 @@ pub fn without_prefixes(subject: &str) -> String {
 /// The subject of a reply: one `Re:` replaces all prefixes, also those of a forward, which the recipient may never have
 /// seen. Mail clients ignore both kinds when they group a thread.
 pub(super) fn reply_subject(subject: &str) -> String {
+    format!("Re: {}", topic_of(subject)).trim_end().to_owned()
+}
+
+/// The subject without reply and forward prefixes, also after the tags of gateways and lists, such as `[EXT]`.
+fn topic_of(subject: &str) -> String {
     let topic = without(subject, &[PREFIXES.as_slice(), FORWARD_PREFIXES.as_slice()].concat());
-    format!("Re: {topic}").trim_end().to_owned()
+    if topic.starts_with('[')
+        && let Some((tag, rest)) = topic.split_once(']')
+    {
+        let inner = topic_of(rest);
+        if inner != rest.trim() {
+            return format!("{tag}] {inner}");
+        }
+    }
+    topic
 }
 
 fn without(mut subject: &str, prefixes: &[&str]) -> String {

@@ -132,7 +132,7 @@ pub async fn inspect_batch(
 }
 
 /// Requests the time of the last activity of each of these sessions, which are in one shard. It is `None` for a session
-/// without a conversation. Version 7.
+/// that has no conversation or is completely erased. Version 7.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct SessionTimesRequest {
     pub site: SiteId,

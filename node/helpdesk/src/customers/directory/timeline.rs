@@ -52,8 +52,8 @@ pub struct TimelineQuery {
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct CustomerTimeline {
-    /// The customer's conversations, the tickets that arose from them, and other customers' tickets in which they wrote.
-    /// The most recently active is first.
+    /// The customer's conversations, the tickets that arose from them, and other customers' tickets in which they
+    /// wrote or received an email. The most recently active is first.
     sessions: Vec<TimelineEntry>,
     /// Pass this as `after` to get the next page. Null on the last page.
     next: Option<String>,
