@@ -13,3 +13,12 @@ export function writePreference(key: string, value: string): void {
     localStorage.setItem(key, value)
   } catch {}
 }
+
+/** A fact about a site that shapes the first rows. The next page load assumes it until the node has answered. */
+type SiteFact = 'sla' | 'mailboxes' | 'app-chats'
+
+export const recall = (site: string, fact: SiteFact) => readPreference(`everdesk.${fact}.${site}`) === 'true'
+
+export function remember(site: string, fact: SiteFact, isTrue: boolean): void {
+  if (recall(site, fact) !== isTrue) writePreference(`everdesk.${fact}.${site}`, String(isTrue))
+}

@@ -31,6 +31,16 @@ it.each([
     'sla {"teams":[null,[{"team":"t2","first_response_seconds":120,"next_response_seconds":null}]]}',
     'Targets by team: (Team: Sales, First response within: 2 minutes)',
   ],
+  [
+    'channel-accounts/a {"platform":[null,"email"],"fields.quoting":[null,"on"],"fields.folders":[null,"off"],"secrets":[],"callback_path":[],"left_out_dropped":[null,0],"credentials":[]}',
+    'Platform: Email; Read Sent and Junk: Off; Credentials: changed',
+  ],
+  [
+    'channel-accounts/a {"fields.quoting":[null,"on"],"fields.sender_name":[],"folders.sent":[false,true],"error.text":[]}',
+    'Quote the answered email: On; Sender name: changed',
+  ],
+  ['channel-accounts/a {"fields.link_users":["on",null]}', 'Link users to customers: On → none'],
+  ['channel-accounts/a {"secrets":[]}', 'Credentials: changed'],
 ])("describes %s in its form's words", async (request, expected) => {
   expect(await describe('en', `/v1/${request}`)).toBe(expected)
   expect((await describe('zh-CN', `/v1/${request}`)).replace(/Sales|Hello/g, '')).not.toMatch(/[a-z]{3}/i)

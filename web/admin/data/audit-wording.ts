@@ -1,5 +1,5 @@
 // Names the fields and choices in the audit log as the admin forms do.
-import type { Wording } from '../../ui/audit/changes.ts'
+import { splitTarget, type Wording } from '../../ui/audit/changes.ts'
 import { parseTarget } from '../../ui/audit/sentence.ts'
 import { withWords } from '../../ui/page-words.ts'
 import { adminAutomationEn } from '../../ui/words/admin-automation-en.ts'
@@ -8,20 +8,31 @@ import { adminChannelsEn } from '../../ui/words/admin-channels-en.ts'
 import { adminChannelsZhCN } from '../../ui/words/admin-channels-zh-CN.ts'
 import { adminExperimentsEn } from '../../ui/words/admin-experiments-en.ts'
 import { adminExperimentsZhCN } from '../../ui/words/admin-experiments-zh-CN.ts'
+import { adminMailboxEn } from '../../ui/words/admin-mailbox-en.ts'
+import { adminMailboxZhCN } from '../../ui/words/admin-mailbox-zh-CN.ts'
 import { adminPluginsEn } from '../../ui/words/admin-plugins-en.ts'
 import { adminPluginsZhCN } from '../../ui/words/admin-plugins-zh-CN.ts'
 import { adminSignInEn } from '../../ui/words/admin-sign-in-en.ts'
 import { adminSignInZhCN } from '../../ui/words/admin-sign-in-zh-CN.ts'
+import { FIELDS } from '../channels/platforms.ts'
 import { KINDS, PRIORITIES } from '../replies/step.ts'
 import { formatSpan } from '../routing/routing.tsx'
 import { DAYS, dayName } from '../routing/rules.ts'
 import type { AdminKey } from '../words.ts'
 
-const en = { ...adminAutomationEn, ...adminChannelsEn, ...adminExperimentsEn, ...adminPluginsEn, ...adminSignInEn }
+const en = {
+  ...adminAutomationEn,
+  ...adminChannelsEn,
+  ...adminExperimentsEn,
+  ...adminMailboxEn,
+  ...adminPluginsEn,
+  ...adminSignInEn,
+}
 const zhCN = {
   ...adminAutomationZhCN,
   ...adminChannelsZhCN,
   ...adminExperimentsZhCN,
+  ...adminMailboxZhCN,
   ...adminPluginsZhCN,
   ...adminSignInZhCN,
 }
@@ -67,6 +78,7 @@ const specialHours: Format = (value, t) => {
   const { date, open = [] } = value as { date?: string; open?: Stretch[] }
   return date && `${date} ${open.map(each => range(each, t)).join(' / ') || t('hours.closed')}`
 }
+const onOff = choice({ on: 'common.on', off: 'common.off' })
 const botHours = choice(prefixed('bots.hours_', ['always', 'open', 'closed']))
 const frequency = choice({ once: 'trigger.once_per_visitor', visit: 'trigger.once_per_visit' })
 const channel = choice(
@@ -150,7 +162,21 @@ const FORMS: Readonly<Record<string, Fields>> = {
   },
   canned: { team: 'canned.visibility' },
   'channel-accounts': {
-    ...prefixed('credential.', ['address', 'app_id', 'client_id', 'corp_id', 'imap_server', 'smtp_server', 'username']),
+    ...prefixed(
+      'credential.',
+      Object.values(FIELDS).flatMap(fields => fields.map(({ name }) => name)),
+    ),
+    ...prefixed('mailbox.', ['sender_name', 'signature']),
+    acknowledgment: ['mailbox.acknowledgment', onOff],
+    folders: ['mailbox.folders', onOff],
+    link_users: ['channel_account.link_users', onOff],
+    oauth: ['mailbox.method', choice(prefixed('mailbox.method.', ['google', 'microsoft', 'microsoft_app']))],
+    quoting: ['mailbox.quoting', onOff],
+    since_ms: [
+      'backlog.since',
+      (value, t) => (typeof value === 'number' ? new Date(value).toLocaleDateString(t.locale) : undefined),
+    ],
+    subject: 'mailbox.senders_test',
     away_text: 'channel_account.away',
     display_name: 'channel_account.name',
     handoff_text: 'channel_account.handoff',
@@ -230,10 +256,26 @@ const FORMS: Readonly<Record<string, Fields>> = {
   },
 }
 
+/** What the node reports about an account, or derives from its settings. */
+const ACCOUNT_STATUS =
+  /^(authorize_url|backlog(?!\.since_ms)|callback_path|error|failures|fields\.threading|folders|left_out|left_out_dropped|received_ms|refused_callbacks|sender_test(?!\.subject))(\.|$)/
+/** The node turns these on for a new mailbox. */
+const MAILBOX_DEFAULTS = ['fields.acknowledgment', 'fields.folders', 'fields.quoting']
+
+function isSetByNode(field: string, target: string): boolean {
+  const { changes } = splitTarget(target)
+  // Only `secrets` shows that one was removed, but a new one is logged twice.
+  if (field === 'secrets') return 'credentials' in changes
+  const isNew = changes.platform?.[0] === null
+  return ACCOUNT_STATUS.test(field) || (isNew && MAILBOX_DEFAULTS.includes(field) && changes[field]?.[1] === 'on')
+}
+
 /** The words of the form that sends the request in `target`. */
 export function wordingOf(target: string, t: Words): Wording {
-  const fields = new Map(Object.entries({ ...COMMON, ...FORMS[parseTarget(target)?.pattern[0] ?? ''] }))
+  const form = parseTarget(target)?.pattern[0] ?? ''
+  const fields = new Map(Object.entries({ ...COMMON, ...FORMS[form] }))
   return field => {
+    if (form === 'channel-accounts' && isSetByNode(field, target)) return null
     const [, step, name = field] = /^actions\.(\d+)\.(\w+)$/.exec(field) ?? []
     // The texts of the widget have a language as their last part, as in `greeting.en`.
     const [, text, language] = /^(greeting|label)\.(.+)$/.exec(field) ?? []

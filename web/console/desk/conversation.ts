@@ -16,10 +16,10 @@ import { Outbox, type OutboxEntry, randomId } from '../../protocol/outbox.ts'
 import { reuseUnchanged } from '../../protocol/reuse.ts'
 import type { SendRequest } from '../../protocol/session.ts'
 import type { BotDraft, Upload } from '../../protocol/state.ts'
-import type { Store } from '../../protocol/store.ts'
 import { withStoredText } from '../../protocol/stored-text.ts'
 import { FILE_BYTES_MAX, LARGE_FILE_BYTES_MAX, Uploads } from '../../protocol/uploads.ts'
 import { findLast } from '../../ui/list.ts'
+import type { BatchedStore } from './batched-store.ts'
 import type { DraftFiles } from './draft-files.ts'
 import type { Mode } from './drafts.ts'
 import type { DeskEncryption } from './encryption.ts'
@@ -72,7 +72,7 @@ export interface ConversationState extends Parts {
 
 export interface ConversationOptions {
   api: SiteApi
-  store: Store
+  store: BatchedStore
   files: DraftFiles
   encryption: DeskEncryption
   tickets: Tickets
@@ -138,6 +138,7 @@ export class Conversation extends Observable<ConversationState> {
     this.pane = new Pane(this, options.api, () => this.#changed())
     const sender = new Sender(options.api, session, {
       request: options.request,
+      whenStored: () => options.store.whenWritten(),
       isOwnLiveChat: () => this.#view !== null && this.isMine && !isTicket(this.#view),
     })
     this.#outbox = new Outbox(options.store, `${options.account}/${session}`, {

@@ -3,6 +3,7 @@
 import type { Account } from '../../api/account.ts'
 import type { AttributeView, DeskView, LabelView, Person, Role } from '../../api/types.ts'
 import type { Offer, Seat } from '../../protocol/agent-frames.ts'
+import { recall } from '../preferences.ts'
 import type { InboxRow } from './inbox-row.ts'
 
 export interface DeskState {
@@ -43,7 +44,7 @@ export const initialState = (account: Account): DeskState => ({
   people: [],
   labels: [],
   attributes: [],
-  hasSla: false,
+  hasSla: recall(account.site, 'sla'),
   hasMissedOffer: false,
   isSeatLoaded: false,
   passwordLinkExpiresMs: null,

@@ -20,7 +20,9 @@ import { deferredStore, openStore, type Store } from '../../protocol/store.ts'
 import type { Connect } from '../../protocol/transport.ts'
 import { onWake } from '../../protocol/wake.ts'
 import { isSupervisor } from '../permissions.ts'
+import { remember } from '../preferences.ts'
 import { Assist } from './assist.ts'
+import { BatchedStore } from './batched-store.ts'
 import { Conversation } from './conversation.ts'
 import { type DeskState, initialState } from './desk-state.ts'
 import { Drafts } from './drafts.ts'
@@ -95,7 +97,7 @@ export class Desk extends Observable<DeskState> {
   readonly encryption: DeskEncryption
   readonly account: Account
   #options: DeskOptions
-  #store: Store
+  #store: BatchedStore
   #connection: Connection
   /** The token that the socket authenticated with. */
   #token = ''
@@ -129,14 +131,15 @@ export class Desk extends Observable<DeskState> {
     super()
     this.account = account
     this.#options = options
-    this.#store = options.store ?? deferredStore(openStore())
+    const store = options.store ?? deferredStore(openStore())
+    this.#store = new BatchedStore(store)
     this.api = new SiteApi(options.nodes, account.token, () => this.#end())
     this.replies = new Replies(this.api, account.site)
     this.suggestedReplies = new SuggestedReplies(this.api)
     this.tickets = new Tickets(this.api, () => this.#state.people.length)
     this.online = new OnlineVisitors(this.api)
     this.assist = new Assist(this.api)
-    this.encryption = new DeskEncryption(this.api, this.#store, account.agent)
+    this.encryption = new DeskEncryption(this.api, store, account.agent)
     this.encryption.subscribe(() => {
       for (const conversation of this.#conversations.values()) void conversation.decryptAgain()
     })
@@ -268,6 +271,7 @@ export class Desk extends Observable<DeskState> {
   }
 
   #set(part: Partial<DeskState>) {
+    if (part.hasSla !== undefined) remember(this.account.site, 'sla', part.hasSla)
     this.#state = reuseUnchanged(this.#state, { ...this.#state, ...part })
     this.schedule(() => this.notify(() => this.#state))
   }
@@ -421,10 +425,9 @@ export class Desk extends Observable<DeskState> {
     clearTimeout(this.#refreshTimer)
     const isPeopleDue = Date.now() - this.#peopleLoadedAt > reloadInterval(PEOPLE_EVERY_MS, this.#state.people.length)
     if (isPeopleDue || !isPoll || this.encryption.state.status !== 'none') void this.encryption.refresh()
-    const [, people, labelList, account, sla] = await Promise.all([
+    const [, people, account, sla] = await Promise.all([
       this.#loadSite(isPoll),
       isPeopleDue ? fetchPeople(this.api).catch(() => null) : null,
-      isPeopleDue ? this.api.get<SiteResponse<'Labels'>>('labels').catch(() => null) : null,
       isPeopleDue && this.#isIdentified ? this.api.get<SiteResponse<'Me'>>('me').catch(() => null) : null,
       isPeopleDue ? this.api.get<SlaSettings>('sla').catch(() => null) : null,
     ])
@@ -436,14 +439,12 @@ export class Desk extends Observable<DeskState> {
     const unread = conversations.filter(each => each.isMine && each.row?.unread).slice(-CONVERSATIONS_MAX)
     const expiring = conversations.filter(each => each.isNeeded && each.hasStaleFileUrls)
     for (const conversation of new Set([...unread, ...expiring])) this.#loadInBackground(conversation)
-    this.#set({
-      ...labelList,
-      ...(people && { people, me: this.#findMe(people) }),
-    })
+    this.#set(people ? { people, me: this.#findMe(people) } : {})
     clearTimeout(this.#refreshTimer)
     this.#refreshTimer = setTimeout(() => void this.refresh(true), pollInterval(POLL_MS))
-    // No list shows these. At the start, they would take the last of six connections from the rows' tickets.
-    if (isPeopleDue) this.#set(await this.api.get<Pick<DeskState, 'attributes'>>('attributes').catch(() => ({})))
+    // At the start, these would take the last of six connections from the rows' tickets.
+    const load = async (path: string) => this.#set(await this.api.get<Partial<DeskState>>(path).catch(() => ({})))
+    if (isPeopleDue) await Promise.all(['labels', 'attributes'].map(load))
   }
 
   #findMe(people: readonly Person[]) {

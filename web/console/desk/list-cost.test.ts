@@ -77,8 +77,8 @@ test('connecting with 2,000 tickets loads the live chat and two pages of rows, o
   site.assign('chat', 'a1', 2 * HOUR)
   await open()
   expect(loaded()).toEqual(['chat'])
-  // The newest, those resolved today, the longest waiting, the check for changes, and the unread count.
-  expect(limits().sort((a, b) => b - a)).toEqual([50, 30, 30, 1, 1])
+  // The newest, those resolved today, the longest waiting, the chats, the check for changes, and the unread count.
+  expect(limits().sort((a, b) => b - a)).toEqual([50, 30, 30, 30, 1, 1])
   expect(site.requests.filter(({ path }) => path === 'me')).toHaveLength(1)
   expect(sessions().slice(0, 3)).toEqual(['chat', 't0', 't1'])
   expect(lists.state).toMatchObject({ isLoaded: true, total: 2001, ownCount: 2001 })
@@ -119,11 +119,61 @@ test.each([20, 2000])('with %i tickets, rows take one round trip and their subje
   expect(desk.tickets.get('t0')?.subject).toBe('Parcel')
 })
 
+/** An answered chat that is on neither the page of the newest nor that of the longest waits. */
+function addOldChat(channel: 'web' | 'app') {
+  site.add('chat', {}, { channel })
+  site.assign('chat', 'a1', 2 * HOUR)
+}
+
+/** Collects each different start of the list. */
+function watchFirstRows() {
+  const seen = new Set<string>()
+  lists.subscribe(({ entries, order }) => entries.length > 1 && seen.add(`${order} ${sessions().slice(0, 2)}`))
+  return seen
+}
+
+test('an old live chat is among the first rows that are shown', async () => {
+  addTickets(200)
+  addOldChat('web')
+  slowDown(80)
+  start()
+  const seen = watchFirstRows()
+  await advanceTime(90)
+  expect(sessions()[0]).toBe('chat')
+  await advanceTime(6000)
+  expect([...seen]).toEqual(['wait chat,t0'])
+  expect(lists.state.isSettled).toBe(true)
+})
+
+test('after a reload with an SLA, the first order is the final one', async () => {
+  const stored = new Map<string, string>()
+  vi.stubGlobal('localStorage', { getItem: (key: string) => stored.get(key) ?? null, setItem: stored.set.bind(stored) })
+  addTickets(200)
+  addOldChat('app')
+  const answer = site.fetch
+  site.fetch = async (...args) => {
+    const response = await answer(...args)
+    if (String(args[0]).endsWith('/sla')) return Response.json({ first_response_seconds: 60, teams: [], channels: [] })
+    if (!String(args[0]).includes('inbox/counts')) return response
+    return Response.json({ ...(await response.json()), mailboxes: [{ mailbox: 'care', title: 'Care' }] })
+  }
+  slowDown(80)
+  await open()
+  lists.stop()
+  desk.stop()
+  site.urls.length = 0
+  start()
+  const seen = watchFirstRows()
+  await advanceTime(6000)
+  expect([...seen]).toEqual(['due chat,t0'])
+  expect(site.urls.filter(url => url.searchParams.get('sort') === 'wait')).toEqual([])
+})
+
 test('the rows stay while a long list loads in the order of due times', async () => {
   addTickets(200)
   await open()
   slowDown(80)
-  const own = new OwnList(desk, () => {})
+  const own = new OwnList(desk, 'wait', () => {})
   void own.load()
   await advanceTime(90)
   const { rows } = own.inOrder('wait')

@@ -13,6 +13,7 @@ import { Observable } from '../../protocol/observable.ts'
 import { reuseUnchanged } from '../../protocol/reuse.ts'
 import { siteZone, startOfDay } from '../../ui/site-days.ts'
 import { sanitizeName } from '../../ui/text.ts'
+import { recall, remember } from '../preferences.ts'
 import { Counts, type CountsState, NO_COUNTS } from './counts.ts'
 import type { Desk } from './desk.ts'
 import { Inbox } from './inbox.ts'
@@ -74,6 +75,8 @@ export interface ListState {
   /** `ownRows` has every conversation that changed after this time. */
   ownSince: number
   isLoaded: boolean
+  /** No entry is still on its way to its place. */
+  isSettled: boolean
   hasFailed: boolean
   /** Part of the cluster did not respond, so entries may be missing or out of date. */
   isPartial: boolean
@@ -128,6 +131,7 @@ export class Lists extends Observable<ListState> {
     ownTotals: null,
     ownSince: Number.POSITIVE_INFINITY,
     isLoaded: false,
+    isSettled: false,
     hasFailed: false,
     isPartial: false,
     saved: [],
@@ -181,6 +185,7 @@ export class Lists extends Observable<ListState> {
       // The counts are refreshed more often than a live list is reloaded, so they notice an outage first.
       const isNewOutage = viewCounts.siteAccuracy === 'partial' && this.#state.viewCounts.siteAccuracy !== 'partial'
       this.#state = { ...this.#state, viewCounts }
+      if (viewCounts.site) remember(desk.account.site, 'mailboxes', viewCounts.site.mailboxes.length > 0)
       this.#changed()
       if (isNewOutage) void this.#refresh()
     })
@@ -194,7 +199,8 @@ export class Lists extends Observable<ListState> {
       },
     }
     this.#closed = new Inbox(desk.api, closed, 'last', () => this.#changed())
-    this.#open = new OwnList(desk, () => this.#changed())
+    this.#state.order = this.#orderOf('mine')
+    this.#open = new OwnList(desk, this.#state.order, () => this.#changed())
     this.#totals = new OwnTotals(desk, () => this.#changed())
     const stops = [desk.subscribe(({ mine }) => this.#syncOwnRows(mine)), desk.tickets.subscribe(() => this.#changed())]
     this.#stop = () => {
@@ -248,7 +254,8 @@ export class Lists extends Observable<ListState> {
 
   /** Nodes list mailboxes from the version on that also sorts by due time. */
   get canSortByDue(): boolean {
-    return this.#desk.state.hasSla && Boolean(this.#state.viewCounts.site?.mailboxes.length)
+    const { state, account } = this.#desk
+    return state.hasSla && Boolean(this.#state.viewCounts.site?.mailboxes.length ?? recall(account.site, 'mailboxes'))
   }
 
   #orderOf(view: ViewId): Order {
@@ -635,11 +642,13 @@ export class Lists extends Observable<ListState> {
     }
     if (view === 'mine') {
       const shown = this.#open.inOrder(this.#state.order)
-      const entries = this.#ownEntries(shown)
+      const entries = this.#open.awaitsChats ? [] : this.#ownEntries(shown)
+      const isLoaded = isSeatLoaded && shown.isLoaded && !this.#open.awaitsChats
       return this.#stateWith(entries, {
         total: shown.hasMore ? Math.max(this.#state.ownCount, entries.length + 1) : entries.length,
         resolved: this.#resolvedEntries(),
-        isLoaded: isSeatLoaded && shown.isLoaded,
+        isLoaded,
+        isSettled: isLoaded && this.#open.hasOrder(this.#state.order) && this.#loadingOwn.length === 0,
         hasFailed: shown.hasFailed && !shown.isLoaded,
         isPartial: [...this.#open.inboxes, this.#closed].some(({ isPartial }) => isPartial),
       })
@@ -659,6 +668,7 @@ export class Lists extends Observable<ListState> {
     return {
       ...this.#state,
       ...defaults,
+      isSettled: more.isLoaded ?? false,
       ...more,
       entries: reuseIfEqual(before, entries),
       resolved: reuseIfEqual(resolved, more.resolved ?? []),

@@ -3,11 +3,12 @@
 // Invariant: it has the conversations that changed last and those that need a reply first, whichever view is shown.
 
 import { reuseUnchanged } from '../../protocol/reuse.ts'
+import { recall, remember } from '../preferences.ts'
 import type { Desk } from './desk.ts'
 import { Inbox } from './inbox.ts'
 import { type InboxRow, mergeRows } from './inbox-row.ts'
 import { isTicket } from './ownership.ts'
-import type { Order } from './views.ts'
+import type { Filters, Order } from './views.ts'
 
 const RECENT_ROWS = 50
 
@@ -20,30 +21,44 @@ export class OwnList {
   #recent: Inbox
   /** Needed only while `#recent` may have more pages. */
   #sorted = new Map<Order, Inbox>()
+  /** The live chats, which may be on no other first page. Needed only until the desk has them. */
+  #chats: Inbox[]
   #wasComplete = false
   /** The listed rows whose conversation the desk has had or loaded since they arrived. */
   #checked = new WeakSet<InboxRow>()
 
-  constructor(desk: Desk, onChange: () => void) {
+  constructor(desk: Desk, order: Order, onChange: () => void) {
     this.#desk = desk
     this.#onChange = onChange
     this.#recent = this.#create('last', RECENT_ROWS)
-    // Waiting to learn whether this is needed would delay a long list by a round trip.
-    this.#sorted.set('wait', this.#create('wait'))
+    // Waiting to learn whether these are needed would delay a long list by a round trip.
+    this.#sorted.set(order, this.#create(order))
+    const channels: ('web' | 'app')[] = recall(desk.account.site, 'app-chats') ? ['web', 'app'] : ['web']
+    this.#chats = channels.map(channel => this.#create('last', undefined, { channel }))
   }
 
-  #create(order: Order, pageSize?: number) {
+  #create(order: Order, pageSize?: number, filters?: Filters) {
     const { api, account } = this.#desk
-    return new Inbox(api, { state: 'open', agent: account.agent }, order, this.#onChange, pageSize)
+    return new Inbox(api, { state: 'open', agent: account.agent, ...filters }, order, this.#onChange, pageSize)
   }
 
   get inboxes(): Inbox[] {
-    return [this.#recent, ...this.#sorted.values()]
+    return [this.#recent, ...this.#sorted.values(), ...this.#chats]
+  }
+
+  /** While this is true, no rows are shown, because a live chat could still push them down. */
+  get awaitsChats(): boolean {
+    return this.#chats.some(({ isLoaded, hasFailed }) => !isLoaded && !hasFailed)
+  }
+
+  /** Whether `inOrder` has its own rows for this order, and not those of another. */
+  hasOrder(order: Order): boolean {
+    return this.#sorted.get(order)?.isLoaded ?? this.#recent.isLoaded
   }
 
   /** Whether some conversations are not loaded. */
   get hasMore(): boolean {
-    return this.#recent.hasMore && this.inboxes.every(inbox => inbox.hasMore || !inbox.isLoaded)
+    return this.#recent.hasMore && [...this.#sorted.values()].every(inbox => inbox.hasMore || !inbox.isLoaded)
   }
 
   load(): Promise<unknown> {
@@ -57,7 +72,7 @@ export class OwnList {
   /** The list whose rows are the first ones in this order. */
   inOrder(order: Order): Inbox {
     const sorted = this.#sorted.get(order)
-    // The order by due time begins once the settings have loaded, when the longest waits are already shown.
+    // A device that has not seen the site's SLA yet learns of it when the longest waits are already shown.
     if (order === 'due' && !sorted?.isLoaded && this.#sorted.get('wait')?.isLoaded) return this.inOrder('wait')
     // A list that has outgrown one page keeps its rows until the sorted ones arrive.
     return sorted && (sorted.isLoaded || !this.#wasComplete) ? sorted : this.#recent
@@ -68,6 +83,9 @@ export class OwnList {
     const { isLoaded, isPartial, hasMore, rows } = this.#recent
     if (isLoaded && !isPartial) this.since = hasMore ? (rows.at(-1)?.at ?? this.since) : 0
     this.#wasComplete ||= isLoaded && !hasMore
+    const { isSeatLoaded, mine } = this.#desk.state
+    if ((isLoaded && !hasMore) || (isSeatLoaded && mine.every(({ row }) => row))) this.#chats = []
+    if (mine.some(({ row }) => row?.channel === 'app')) remember(this.#desk.account.site, 'app-chats', true)
     const wanted: (Order | null)[] = hasMore || !isLoaded ? [this.#desk.state.hasSla ? 'due' : 'wait', shown] : []
     const isComplete = wanted.every(order => !order || order === 'last' || this.#sorted.get(order)?.isLoaded)
     for (const order of this.#sorted.keys()) if (isComplete && !wanted.includes(order)) this.#sorted.delete(order)

@@ -18,12 +18,15 @@ const UNPAIRED_SURROGATE = /\p{Cs}/u
 interface PendingSend {
   body: Requests['send']
   onAnswer: (frame: ServerFrame) => void
+  stored: Promise<void> | undefined
 }
 
 export interface SenderSocket {
   /** The socket's device must be `HTTP_DEVICE`. */
   request: SendRequest
   isOwnLiveChat(): boolean
+  /** Resolves once the device has stored the queued messages, and the end of their drafts. */
+  whenStored?(): Promise<void>
 }
 
 export class Sender {
@@ -46,7 +49,7 @@ export class Sender {
    */
   request = (body: Requests['send'], onAnswer: (frame: ServerFrame) => void): boolean => {
     if (this.#api.isStopped) return false
-    this.#waiting.set(body.cid, { body, onAnswer })
+    this.#waiting.set(body.cid, { body, onAnswer, stored: this.#socket.whenStored?.() })
     this.#resume()
     if (!this.#isSending) void this.#sendAll()
     return true
@@ -57,7 +60,8 @@ export class Sender {
     for (let pause_ms = PAUSE_MS_MIN; !this.#api.isStopped; ) {
       const [next] = this.#waiting.entries()
       if (!next) break
-      const [cid, { body }] = next
+      const [cid, { body, stored }] = next
+      await stored
       const response = (await this.#sendOverSocket(body)) ?? (await this.#post(body))
       if (response === 'retry') continue
       if (response) {

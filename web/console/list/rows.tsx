@@ -7,7 +7,7 @@ import { filtersOf, isSearch } from '../desk/views.ts'
 import { isPhone, useNow, useScreen } from '../use-screen.ts'
 import { EmptyState } from './empty.tsx'
 import { GroupTitle } from './group-title.tsx'
-import { type DisplayedEntry, keepOrder } from './keep-order.ts'
+import { type DisplayedEntry, display, NOTHING_DISPLAYED } from './keep-order.ts'
 import { daysOf, rowsOf } from './layout.ts'
 import { Row, RowSkeleton, UndoRow } from './row.tsx'
 import { useHover } from './use-hover.ts'
@@ -37,21 +37,22 @@ export function Rows({ title }: { title: string }) {
   const hasDetails = filters !== null && !isRating && lists.view !== 'bot'
   const now = useNow(TICK_MS) + screen.desk.api.skewMs
   const { isHovered, ...pointer } = useHover()
-  const before = useRef<readonly DisplayedEntry[]>([])
-  const entries = useMemo(
-    () => (isHovered ? keepOrder(before.current, lists.entries) : lists.entries),
-    [isHovered, lists.entries],
+  const before = useRef(NOTHING_DISPLAYED)
+  const displayed = useMemo(
+    () => display(before.current, lists, isHovered),
+    [isHovered, lists.entries, lists.isSettled],
   )
+  const { entries, isFrozen } = displayed
   useEffect(() => {
-    before.current = entries
-  }, [entries])
+    before.current = displayed
+  }, [displayed])
   const onPress = useCallback(
     (entry: DisplayedEntry, isCheckable: boolean, event: MouseEvent) => {
       const { selection, state } = screen
       const isOnCheckbox = (event.target as Element).closest('.check') !== null
       const isTouchSelecting = isPhone() && screen.hasSelection
       if (isCheckable && event.shiftKey)
-        selection.extendTo(entry.session, selection.anchor ?? state.activeSession, before.current)
+        selection.extendTo(entry.session, selection.anchor ?? state.activeSession, before.current.entries)
       else if (isCheckable && (isOnCheckbox || isTouchSelecting || event.ctrlKey || event.metaKey))
         selection.toggle(entry.session)
       // On a phone the keyboard would cover the conversation.
@@ -65,7 +66,7 @@ export function Rows({ title }: { title: string }) {
   // The undo row is placed once, near the row that the list scrolls to, because a reply can move its own row far away.
   const undoAt = useMemo(() => {
     if (!undo) return 0
-    const own = before.current.findIndex(({ session }) => session === undo.session)
+    const own = before.current.entries.findIndex(({ session }) => session === undo.session)
     const next = open.findIndex(({ session }) => session === activeSession)
     return Math.max(0, next >= 0 && Math.abs(own - next) > UNDO_DISTANCE_MAX ? next : own)
   }, [undo])
@@ -77,7 +78,7 @@ export function Rows({ title }: { title: string }) {
   const firstTicket = open.findIndex(({ row }) => isTicket(row))
   // Titles that appear under the pointer would move the rows.
   const hasGroups = useRef(false)
-  if (!isHovered) hasGroups.current = lists.view === 'mine' && (firstTicket >= 0 || isTicket(undoneRow))
+  if (!isFrozen) hasGroups.current = lists.view === 'mine' && (firstTicket >= 0 || isTicket(undoneRow))
   const hasDays = hasDetails && filters.state === 'closed' && !isSearch(filters)
   const days = useMemo(() => (hasDays ? daysOf(open) : []), [hasDays, entries, undo])
   const rows = rowsOf({

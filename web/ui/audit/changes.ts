@@ -3,8 +3,10 @@ import { sanitizeName } from '../text.ts'
 
 /** Returns the name of an `agent`, `team` or `session`, if it is known. */
 export type NameOf = (kind: string, id: string) => string | undefined
-/** Returns the label of a field in its form, and how the form shows a value of it. */
-export type Wording = (field: string) => { label: string; format(value: unknown): string | undefined } | undefined
+/** Returns the label of a field in its form, and how the form shows a value of it. Null if nobody set the field. */
+export type Wording = (
+  field: string,
+) => { label: string; format(value: unknown): string | undefined } | null | undefined
 /** The values before and after, or an empty list if the log omits them. */
 type Changes = Readonly<Record<string, readonly unknown[]>>
 
@@ -33,6 +35,7 @@ const LABELS: Readonly<Record<string, readonly [string, string]>> = {
   revoked: ['Revoked API keys', '已撤销的 API 密钥'],
   role: ['Role', '角色'],
   scopes: ['Permissions', '权限'],
+  secrets: ['Credentials', '凭据'],
   setting: ['Value', '值'],
   skills: ['Skills', '技能'],
   suspended: ['Suspended', '停用'],
@@ -97,7 +100,7 @@ export function describeChanges(
   // A switch that is off in something new or removed has not changed.
   const isNews = (pair: readonly unknown[]) => !(pair.includes(null) && pair.includes(false))
   return Object.entries(splitTarget(target).changes)
-    .filter(([, pair]) => isNews(pair))
+    .filter(([field, pair]) => isNews(pair) && wording?.(field) !== null)
     .map(([field, pair]) => {
       const values = (pair[0] === null ? pair.slice(1) : pair).map(value => show(field, value))
       return `${labelOf(field)}${words.colon}${values.join(' → ') || words.changed}`
