@@ -1,1 +1,0 @@
-import{Jr as e,jr as t,vn as n}from"./console-DegKgT2H.js";function r({text:r,query:i}){let[a,o,s]=n(r,i)??[r];return t(e,{children:[a,o&&t(`mark`,{children:o}),s]})}export{r as t};

@@ -1,1 +1,0 @@
-import{En as e,jr as t}from"./console-DegKgT2H.js";function n({enter:n=`palette.key_select`,children:r}){let i=e();return t(`p`,{class:`keyboard-hints`,"aria-hidden":`true`,children:[t(`span`,{children:[t(`kbd`,{children:`↑`}),t(`kbd`,{children:`↓`}),i(`composer.key_navigate`)]}),t(`span`,{children:[t(`kbd`,{children:`↵`}),i(n)]}),r]})}export{n as t};

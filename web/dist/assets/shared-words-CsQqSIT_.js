@@ -1,0 +1,1 @@
+import{ut as e}from"./admin-BZ_-FtWv.js";var t=()=>e();export{t};

@@ -1,1 +1,0 @@
-import{ut as e}from"./admin-DqvJwS2h.js";var t=()=>e();export{t};
