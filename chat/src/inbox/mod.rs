@@ -109,11 +109,15 @@ pub struct InboxCount {
 }
 
 fn has_terms(search_text: &str, terms: &[String]) -> bool {
-    if terms.is_empty() {
-        return true;
-    }
-    let search_text = folded_without_separators(search_text);
-    terms.iter().all(|word| search_text.contains(&folded_without_separators(word)))
+    terms.is_empty() || has_folded_terms(&folded_without_separators(search_text), &folded_terms(terms))
+}
+
+fn folded_terms(terms: &[String]) -> Vec<String> {
+    terms.iter().map(|term| folded_without_separators(term)).collect()
+}
+
+fn has_folded_terms(folded_text: &str, folded_terms: &[String]) -> bool {
+    folded_terms.iter().all(|term| folded_text.contains(term.as_str()))
 }
 
 impl InboxFilter {
@@ -263,6 +267,30 @@ impl InboxReader {
         self.unwritten_open().try_for_each(visit)
     }
 
+    /// Visits the open conversations that match the filter, in no order. It skips whole groups, and folds each stored
+    /// text only once, because that costs far more than comparing it.
+    fn for_each_match(
+        &self,
+        rows: &dyn Rows,
+        filter: &InboxFilter,
+        visit: &mut dyn FnMut(OpenConversation<'_>) -> Result<(), ApplyError>,
+    ) -> Result<(), ApplyError> {
+        let terms = folded_terms(&filter.search_terms);
+        let without_terms = InboxFilter { search_terms: Vec::new(), ..filter.clone() };
+        let for_groups = InboxFilter { label: None, rating: None, from_ms: None, to_ms: None, ..without_terms.clone() };
+        let stored = self.stored_open.of_site(rows, self.site)?;
+        let groups = stored.groups().iter().filter(|group| for_groups.matches(group.entry()));
+        for row in groups.flat_map(|group| &group.rows) {
+            if (terms.is_empty() || has_folded_terms(row.folded_text(), &terms))
+                && without_terms.matches(&row.entry)
+                && !self.conversations.contains_key(&row.session)
+            {
+                visit(OpenConversation { session: row.session, entry: &row.entry, stored: Some(row.as_ref()) })?;
+            }
+        }
+        self.unwritten_open().filter(|open| filter.matches(open.entry)).try_for_each(visit)
+    }
+
     /// The conversations that are not closed, and that have changed in memory.
     fn unwritten_open(&self) -> impl Iterator<Item = OpenConversation<'_>> {
         self.conversations.iter().filter_map(|(&session, entry)| {
@@ -288,18 +316,16 @@ impl InboxReader {
     ) -> Result<(Vec<InboxPosition>, usize), ApplyError> {
         let mut positions = Vec::new();
         let mut add = |open: OpenConversation<'_>| -> Result<(), ApplyError> {
-            if filter.matches(open.entry) {
-                let clock = if order == InboxOrder::Due { self.clock_of(rows, open)? } else { None };
-                positions.push(order.position_with(clock, open.session, &open.entry.row));
-            }
+            let clock = if order == InboxOrder::Due { self.clock_of(rows, open)? } else { None };
+            positions.push(order.position_with(clock, open.session, &open.entry.row));
             Ok(())
         };
         if !filter.selects_groups() {
-            self.for_each_open(rows, &mut add)?;
+            self.for_each_match(rows, filter, &mut add)?;
             let count = positions.len();
             return Ok((positions, count));
         }
-        self.unwritten_open().try_for_each(add)?;
+        self.unwritten_open().filter(|open| filter.matches(open.entry)).try_for_each(add)?;
         let mut count = positions.len();
         let stored = self.stored_open.of_site(rows, self.site)?;
         let deadlines = (order == InboxOrder::Due).then(|| stored.deadlines(rows, self.sla.as_ref())).transpose()?;
@@ -362,12 +388,10 @@ impl InboxReader {
     pub fn stored_unread(&self, rows: &dyn Rows, filter: &InboxFilter) -> Result<(u64, Vec<SessionId>), ApplyError> {
         let mut count = 0;
         let mut changed = Vec::new();
-        self.for_each_open(rows, &mut |open| {
-            if filter.matches(open.entry) {
-                match open.stored {
-                    Some(stored) => count += u64::from(stored.is_unread(rows)?),
-                    None => changed.push(open.session),
-                }
+        self.for_each_match(rows, filter, &mut |open| {
+            match open.stored {
+                Some(stored) => count += u64::from(stored.is_unread(rows)?),
+                None => changed.push(open.session),
             }
             Ok(())
         })?;

@@ -104,7 +104,13 @@ impl Previous {
 impl OpenRow {
     fn complete(rows: &dyn Rows, session: SessionId, stored: StoredEntry) -> Result<Arc<OpenRow>, ApplyError> {
         let entry = stored.complete(rows, session)?;
-        Ok(Arc::new(OpenRow { session, entry, stats: OnceLock::new(), unread: OnceLock::new() }))
+        Ok(Arc::new(OpenRow {
+            session,
+            entry,
+            stats: OnceLock::new(),
+            unread: OnceLock::new(),
+            folded_text: OnceLock::new(),
+        }))
     }
 }
 

@@ -8,6 +8,7 @@ use super::{InboxOrder, InboxPosition};
 use crate::outcome::ApplyError;
 use crate::reports::tenure;
 use crate::state::rows::{Rows, StatsRow};
+use crate::text::folded_without_separators;
 use proto::client::{SlaClock, SlaCounts, SlaState};
 use proto::ids::{AgentId, SessionId, TeamId};
 use proto::model::desk::Channel;
@@ -22,6 +23,8 @@ pub(super) struct OpenRow {
     pub stats: OnceLock<StatsRow>,
     /// Set by the first reader that counts unread conversations.
     pub unread: OnceLock<bool>,
+    /// Set by the first search for a customer.
+    pub folded_text: OnceLock<Box<str>>,
 }
 
 pub(super) struct SiteRows {
@@ -130,6 +133,11 @@ impl Deadlines {
 }
 
 impl OpenRow {
+    /// The visitor's details, in the form that search terms are compared with.
+    pub(super) fn folded_text(&self) -> &str {
+        self.folded_text.get_or_init(|| folded_without_separators(&self.entry.row.search_text).into())
+    }
+
     pub(super) fn is_unread(&self, rows: &dyn Rows) -> Result<bool, ApplyError> {
         if let Some(&known) = self.unread.get() {
             return Ok(known);
