@@ -36,11 +36,13 @@ async function measure(shop: Shop, action: Action): Promise<Result> {
   await shop.useConsole(action.agent === undefined ? 'fern' : action.agent)
   // The first repetition loads the page's code and fills the caches.
   if (!action.once) await repeat(shop, action, 0, false)
+  const idleBefore = await shop.meter.idleRate()
   const count = action.once ? 1 : REPEATS
   const samples: Sample[] = []
   for (let nth = 1; nth <= count; nth++) samples.push(await repeat(shop, action, nth, nth === count))
   // The idle cost depends on the data and on what the console shows, so each action needs its own.
-  const idleMsPerS = await shop.meter.idleRate()
+  // Background work can only raise a reading, so the lower one is the better.
+  const idleMsPerS = Math.min(idleBefore, await shop.meter.idleRate())
   const waitsMs = samples.flatMap(({ waitsMs }) => waitsMs)
   const mean = (part: keyof Cost) => samples.reduce((sum, { cost }) => sum + cost[part], 0) / waitsMs.length
   return {
