@@ -10,10 +10,13 @@ use proto::client::http::VisitorCreated;
 use proto::client::{About, Party};
 use proto::ids::{AgentId, SessionId};
 use proto::model::desk::Channel;
+use std::time::Duration;
 
 pub const NODE_ARGS: [&str; 4] = ["--webhook-allow", "127.0.0.0/8", "--shards", "3"];
 /// Not the demo site, which has a bot and entries of its own.
 const SITE: &str = "shop";
+/// Longer than the minute for which a node waits for its parser.
+const UPLOAD_TIMEOUT: Duration = Duration::from_secs(90);
 
 pub struct Shop {
     pub cluster: Cluster,
@@ -148,7 +151,9 @@ impl Shop {
         let bearer = format!("Bearer {}", self.owner.token);
         let headers =
             [("Connection", "close"), ("Authorization", bearer.as_str()), ("Content-Type", "application/octet-stream")];
-        Connection::open(&self.cluster.node(1).client).await?.request("PUT", path, &headers, file).await
+        let mut connection = Connection::open(&self.cluster.node(1).client).await?;
+        connection.timeout = UPLOAD_TIMEOUT;
+        connection.request("PUT", path, &headers, file).await
     }
 
     /// Reads a resource until it passes the check. The error shows the last response.
