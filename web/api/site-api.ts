@@ -70,8 +70,7 @@ export class SiteApi {
   }
 
   /** Retries with the same idempotency key until the write succeeds, fails permanently, or the client is stopped. */
-  async writeWithRetry<Result>(method: Method, path: string, body?: unknown): Promise<Result> {
-    const key = randomId(12)
+  async writeWithRetry<Result>(method: Method, path: string, body?: unknown, key = randomId(12)): Promise<Result> {
     for (let backoffMs = BACKOFF_MS; ; backoffMs = Math.min(backoffMs * 2, BACKOFF_MS_MAX)) {
       try {
         return await this.write<Result>(method, path, body, key)

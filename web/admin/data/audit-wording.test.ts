@@ -14,6 +14,7 @@ async function describe(locale: string, target: string) {
 
 it.each([
   ['automations/a {"trigger":[null,"visitor_message"],"when":[]}', 'When: A customer writes; Conditions: changed'],
+  ['automations/a {"when":[["subject"],["subject","state"]]}', 'Conditions: Subject → Subject, Status'],
   ['automations/a {"after_s":[3600,259200]}', 'For how long: 1 hour → 3 days'],
   ['macros/a {"actions.2.priority":["high","urgent"]}', 'Set priority (Step 2): High → Urgent'],
   ['macros/a {"actions.1.transfer.team":[null,"t2"]}', 'Transfer to team: Sales'],

@@ -100,6 +100,12 @@ const event = choice(
   ]),
 )
 
+const fact = choice({
+  ...prefixed('automation.fact_', ['text', 'subject', 'state', 'team', 'label', 'priority', 'mailbox', 'rating']),
+  business_hours: 'automation.fact_hours',
+  channel: 'reports.channel',
+})
+
 /** The fields that mean the same in every form. */
 const COMMON: Fields = {
   base_url: 'channel_account.base_url',
@@ -143,6 +149,7 @@ const FORMS: Readonly<Record<string, Fields>> = {
     ...prefixed('automation.', ['include_existing', 'order']),
     after_s: ['automation.after', duration()],
     trigger: ['automation.when', event],
+    when: ['trigger.conditions', fact],
   },
   'bot-actions': prefixed('http_action.', ['body', 'headers', 'method', 'url']),
   bots: {

@@ -105,6 +105,13 @@ export function SideComposer({ conversation, name, side }: SideComposerProps) {
     screen.wantsFocus = screen.state.side === side
     if (screen.state.side === side) screen.writeSide(null)
   }
+  const clearDraft = () => {
+    for (const { id } of drafts.files.list(key, 'side')) drafts.files.remove(id)
+    drafts.setText(key, 'reply', '')
+    drafts.setFileNames(key, 'reply', [])
+    drafts.setEnvelope(key, undefined)
+    drafts.setForward(key, undefined)
+  }
   const send = async () => {
     if (!canSend) return
     for (const add of adders) add()
@@ -115,14 +122,9 @@ export function SideComposer({ conversation, name, side }: SideComposerProps) {
     if (found) return setOpen(true)
     setSending(true)
     const message = { text, envelope: shown, files, replyTo: 'session' in side ? side.replyTo : undefined }
-    const outcome = await sender.send(message).catch(() => 'side_failed' as const)
+    const outcome = await sender.send(message, clearDraft).catch(() => 'side_failed' as const)
     setSending(false)
     if (outcome !== 'sent') return setProblem(outcome)
-    for (const { id } of drafts.files.list(key, 'side')) drafts.files.remove(id)
-    drafts.setText(key, 'reply', '')
-    drafts.setFileNames(key, 'reply', [])
-    drafts.setEnvelope(key, undefined)
-    drafts.setForward(key, undefined)
     if (screen.state.side === side) screen.writeSide(null)
   }
   useHandle(() => field.current?.focus())

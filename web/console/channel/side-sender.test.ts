@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { DRAFT_ROW } from '../../api/stored-drafts.ts'
 import type { ConversationView, DeskView } from '../../api/types.ts'
 import { memoryStore } from '../../protocol/store.ts'
 import { Desk } from '../desk/desk.ts'
@@ -7,6 +8,8 @@ import { SideSender } from './side-sender.ts'
 
 let site: FakeSite
 let desk: Desk
+/** What a reload would find after each transaction. */
+let stored: { isDraft: boolean; isQueued: boolean }[]
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => {
@@ -31,7 +34,18 @@ async function openTicket(hasOwnership = true) {
     String(url).endsWith('mailboxes/care/sessions') ? Response.json({ session: 'side' }) : site.fetch(url, init),
   )
   const account = { site: 'demo', name: 'fern', agent: 'a1', token: 'at_1' }
-  desk = new Desk(account, { nodes: ['http://node/'], connect: site.connect, store: memoryStore(), onLogout: () => {} })
+  const disk = memoryStore()
+  stored = []
+  const write: typeof disk.write = async entries => {
+    const [, drafts, queued] = await Promise.all([disk.write(entries), disk.list([DRAFT_ROW]), disk.list(['unsent'])])
+    stored.push({ isDraft: drafts.length > 0, isQueued: queued.length > 0 })
+  }
+  desk = new Desk(account, {
+    nodes: ['http://node/'],
+    connect: site.connect,
+    store: { ...disk, write },
+    onLogout: () => {},
+  })
   void desk.start()
   const original = desk.conversation('ticket')
   original.subscribe(() => {})
@@ -39,7 +53,9 @@ async function openTicket(hasOwnership = true) {
   await vi.advanceTimersByTimeAsync(500)
   return async (side?: string) => {
     const message = { text: 'Any spares?', envelope: { to: ['depot@example.org'] }, files: [], replyTo: undefined }
-    const outcome = new SideSender(desk, original, side).send(message)
+    const key = side ?? 'ticket/forward'
+    desk.drafts.setText(key, 'reply', message.text)
+    const outcome = new SideSender(desk, original, side).send(message, () => desk.drafts.setText(key, 'reply', ''))
     await vi.advanceTimersByTimeAsync(2000)
     return [await outcome, site.sessions.get('ticket')?.view.agent]
   }
@@ -71,4 +87,12 @@ it.each([
   void desk.conversation('ticket').refresh()
   await vi.advanceTimersByTimeAsync(500)
   expect(await send('side')).toEqual([outcome, owner])
+  expect(stored.at(-1)?.isDraft).toBe(outcome !== 'sent')
+})
+
+it.each([undefined, 'side'])('a reload finds a side email as a draft or as sent, never as both: %s', async side => {
+  const send = await openTicket()
+  await send(side)
+  expect(stored).not.toContainEqual({ isDraft: true, isQueued: true })
+  expect(stored.find(({ isDraft }, at) => !isDraft && stored[at - 1]?.isDraft)?.isQueued).toBe(true)
 })

@@ -32,7 +32,8 @@ export class SideSender {
     this.#session = session
   }
 
-  async send({ text, envelope, files, replyTo }: SideMessage): Promise<SideOutcome> {
+  /** `clearDraft` runs as the email enters the outbox, so that the device stores both changes in one transaction. */
+  async send({ text, envelope, files, replyTo }: SideMessage, clearDraft: () => void): Promise<SideOutcome> {
     const copies = await Promise.all(files.map(file => (file instanceof File ? file : download(file))))
     if (!this.#session && !(await this.#claimOriginal())) return 'side_failed'
     this.#session ??= await this.#start(envelope)
@@ -49,6 +50,7 @@ export class SideSender {
       if (uploads.some(({ failure }) => failure)) return 'failed_file'
       if (!side.sendMessage(text, { files: uploads.map(({ key }) => key), replyTo, email: envelope }))
         return 'side_failed'
+      clearDraft()
       return 'sent'
     } finally {
       for (const key of keys) side.cancelUpload(key)

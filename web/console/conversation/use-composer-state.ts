@@ -126,9 +126,7 @@ export function useComposerState(conversation: Conversation) {
     const text = drafts.get(session).reply.trim()
     if (!text) return
     drafts.setText(session, 'reply', '')
-    if (await desk.invite(session, text)) return
-    setProblem('composer.cannot_invite')
-    drafts.setText(session, 'reply', [text, drafts.get(session).reply].filter(Boolean).join('\n'))
+    if (!(await desk.invite(session, text))) setProblem('composer.cannot_invite')
   }
   const addTypedAddresses = () => {
     for (const add of addressAdders) add()

@@ -56,3 +56,29 @@ it('a store that hangs does not stop a reply', async () => {
   await stateAfter(1000)
   await whenDelivered()
 })
+
+it.each([
+  [200, ''],
+  [409, 'Can I help?'],
+])('a reload repeats an unanswered invitation with the same key: %i', async (status, draft) => {
+  vi.useFakeTimers()
+  const site = new FakeSite()
+  site.visitor('s1', 'Hello')
+  const keys: (string | null)[] = []
+  vi.stubGlobal('fetch', (url: string, init: RequestInit) => {
+    if (!String(url).endsWith('/invite')) return site.fetch(url, init)
+    keys.push(new Headers(init.headers).get('Idempotency-Key'))
+    return keys.length === 1 ? new Promise(() => {}) : Promise.resolve(Response.json({}, { status }))
+  })
+  const store = memoryStore()
+  for (const isFirstPage of [true, false, false]) {
+    if (!isFirstPage) desk.stop()
+    desk = new Desk(account, { nodes: ['http://node/'], connect: site.connect, store, onLogout() {} })
+    void desk.start()
+    await vi.advanceTimersByTimeAsync(500)
+    if (isFirstPage) void desk.invite('s1', 'Can I help?')
+    await vi.advanceTimersByTimeAsync(10)
+  }
+  expect(keys).toEqual([expect.any(String), keys[0]])
+  expect(desk.drafts.get('s1').reply).toBe(draft)
+})

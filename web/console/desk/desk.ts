@@ -14,7 +14,7 @@ import { Fallback } from '../../protocol/fallback.ts'
 import type { ServerFrame, SessionEvent } from '../../protocol/frames.ts'
 import { onNetworkChange } from '../../protocol/network.ts'
 import { Observable } from '../../protocol/observable.ts'
-import type { OutboxEntry } from '../../protocol/outbox.ts'
+import { type OutboxEntry, randomId } from '../../protocol/outbox.ts'
 import { reuseUnchanged } from '../../protocol/reuse.ts'
 import { deferredStore, openStore, type Store } from '../../protocol/store.ts'
 import type { Connect } from '../../protocol/transport.ts'
@@ -172,13 +172,17 @@ export class Desk extends Observable<DeskState> {
     this.#stopListeners = [onWake(() => this.#wake()), onNetworkChange(slept_ms => this.#connection.wake(slept_ms))]
     await this.drafts.load()
     if (this.api.isStopped) return
+    const interrupted = this.drafts.invitations
     // Viewers have no seat, so they use only HTTP. The socket opens at once nevertheless, which saves a round trip.
     this.#connection.open()
     this.#identified = this.#loadMe().then(({ agent: { agent, name, role }, password_link_expires_ms }) => {
       this.#isIdentified = true
       const passwordLinkExpiresMs = password_link_expires_ms ?? null
       this.#set({ me: { agent, name, role }, passwordLinkExpiresMs, isSeatLoaded: this.#hasSeat })
-      if (role !== 'viewer') return void this.#sendUnsent()
+      if (role !== 'viewer') {
+        for (const { session, text, idempotencyKey } of interrupted) void this.invite(session, text, idempotencyKey)
+        return void this.#sendUnsent()
+      }
       this.#connection.close()
       this.#set({ connection: 'online', isSeatLoaded: true })
     })
@@ -500,12 +504,23 @@ export class Desk extends Observable<DeskState> {
     return view !== null
   }
 
-  /** Invites an online visitor. Returns false if they already have a conversation, have declined, or have left. */
-  async invite(session: string, text: string): Promise<boolean> {
-    const isDone = await this.api.writeWithRetry('POST', `conversations/${session}/invite`, { text }).then(
+  /**
+   * Invites an online visitor, and tries again after a reload. Returns false if they already have a conversation, have
+   * declined, or have left. The text then returns to the draft.
+   */
+  async invite(session: string, text: string, idempotencyKey = randomId(12)): Promise<boolean> {
+    const { api, drafts } = this
+    const invitation = { session, text, idempotencyKey }
+    drafts.setInvitation(invitation, true)
+    await this.#store.whenWritten()
+    const isDone = await api.writeWithRetry('POST', `conversations/${session}/invite`, { text }, idempotencyKey).then(
       () => true,
       () => false,
     )
+    // The outcome is unknown, so the next start sends it again.
+    if (!isDone && api.isStopped) return false
+    if (!isDone) drafts.setText(session, 'reply', [text, drafts.get(session).reply].filter(Boolean).join('\n'))
+    drafts.setInvitation(invitation, false)
     if (isDone) this.#autoAccept.set(session, Date.now() + AUTO_ACCEPT_AFTER_INVITE_MS)
     await this.conversation(session).refresh()
     return isDone

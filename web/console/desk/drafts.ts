@@ -20,6 +20,12 @@ export interface ForwardChoices {
   messages?: { keys: readonly string[]; initial: readonly string[] }
 }
 
+export interface Invitation {
+  session: string
+  text: string
+  idempotencyKey: string
+}
+
 export interface Draft {
   reply: string
   note: string
@@ -37,6 +43,8 @@ export interface Draft {
   forward?: ForwardChoices | undefined
   /** The unsaved text of a message or note. It has a key of its own, and other tabs do not follow it. */
   edit?: { seq: number; text: string } | undefined
+  /** An invitation that no node has answered yet. Its row is separate, so that other tabs do not overwrite it. */
+  invitation?: Invitation | undefined
   /** The agent chose the note field or wrote in it. This is per tab, so one tab cannot switch another's field. */
   isNote: boolean
 }
@@ -55,7 +63,8 @@ export const FILE_NAMES = { reply: 'fileNames', note: 'noteFileNames' } as const
 export const hasContent = ({ reply, fileNames }: Draft) => Boolean(reply || fileNames.length)
 export const isReplyStarted = (draft: Draft) => hasContent(draft) || Boolean(draft.envelope)
 const isUnsent = (draft: Draft) =>
-  hasContent(draft) || Boolean(draft.note || draft.noteFileNames.length || draft.forward || draft.edit)
+  hasContent(draft) ||
+  Boolean(draft.note || draft.noteFileNames.length || draft.forward || draft.edit || draft.invitation)
 
 export class Drafts extends Observable {
   readonly files: DraftFiles
@@ -106,6 +115,16 @@ export class Drafts extends Observable {
   /** How many conversations have something that signing out would delete. */
   get unsentCount(): number {
     return new Set([...this.#drafts].flatMap(([key, draft]) => (isUnsent(draft) ? [key.split('/')[0]] : []))).size
+  }
+
+  get invitations(): Invitation[] {
+    return [...this.#drafts.values()].flatMap(({ invitation }) => invitation ?? [])
+  }
+
+  setInvitation(invitation: Invitation, isPending: boolean): void {
+    const key = `${invitation.session}/invitation/${invitation.idempotencyKey}`
+    this.#save(key, { invitation: isPending ? invitation : undefined })
+    this.#flush()
   }
 
   setEdit(key: string, edit: Draft['edit']): void {

@@ -22,11 +22,13 @@ const TITLE_CHARS_MAX = 200
 /** `query` is that of `GET /v1/tickets`. An incomplete result is a temporary error. */
 export async function fetchSummaries(api: Pick<SiteApi, 'get'>, query: string): Promise<Summary[]> {
   const { tickets, partial } = await api.get<SiteResponse<'Tickets'>>(`tickets?${query}`)
-  if (partial) throw new ApiError(503)
+  // `partial` is set while any shard is unavailable, even one that has none of these sessions.
+  const wanted = new URLSearchParams(query).get('sessions')?.split(',')
+  if (partial && tickets.length !== wanted?.length) throw new ApiError(503)
   if (tickets.length === 0) return []
   const sessions = tickets.map(({ session }) => session).join()
   const page = await api.get<{ lines: LineView[]; partial: boolean }>(`inbox/lines?sessions=${sessions}`)
-  if (page.partial) throw new ApiError(503)
+  if (page.partial && page.lines.length < tickets.length) throw new ApiError(503)
   return tickets.flatMap(ticket => {
     const line = page.lines.find(({ session }) => session === ticket.session)
     return line ? [{ ticket, line }] : []

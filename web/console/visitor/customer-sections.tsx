@@ -43,7 +43,7 @@ export function CustomerNotice({ known, onMerged }: { known: ConversationCustome
   )
 }
 
-export function OtherConversations({ known: { customer, others, more } }: { known: ConversationCustomer }) {
+export function OtherConversations({ known: { customer, others, more, partial } }: { known: ConversationCustomer }) {
   const t = useVisitorWords()
   const screen = useScreen()
   const summaries = useSummaries(others.map(({ session }) => session))
@@ -67,7 +67,7 @@ export function OtherConversations({ known: { customer, others, more } }: { know
                 <Icon path={channel === 'email' ? mail : bubble} size={16} />
                 <span>
                   <span class="truncate" dir="auto">
-                    {(summary && titleOf(summary)) || channelName(channel, t)}
+                    {summaries ? (summary && titleOf(summary)) || channelName(channel, t) : '…'}
                   </span>
                   <small class="muted numeric">
                     {state === 'closed' ? stateName(state, t) : <b>{stateName(state, t)}</b>}
@@ -80,6 +80,7 @@ export function OtherConversations({ known: { customer, others, more } }: { know
           )
         })}
       </ul>
+      {summaries === null && !partial && <p class="hint">{t('contact.partial')}</p>}
       {screen.can('merge') && (
         <div class="profile-actions">
           <button type="button" class="btn small" onClick={() => screen.open('merge')}>

@@ -6,7 +6,8 @@
 //! |---|---|
 //! | Numbers, booleans, and the fields in `LOGGED` | As they are |
 //! | Other texts, in a site's own log | Masked and shortened, unless the field's name has a word of `WITHHELD` |
-//! | Other lists and objects, such as conditions, filters and headers | Without values |
+//! | Conditions, in a site's own log | The names of the facts that they test, if those differ |
+//! | Other lists and objects, such as filters and headers | Without values |
 
 use super::audited_text::{excerpts, masked};
 use serde::Serialize;
@@ -124,12 +125,25 @@ impl Changes {
         if is_listed || pair.into_iter().all(is_plain) {
             return json!(pair);
         }
+        if self.logs_texts && field == "when" {
+            let facts = pair.map(tested_facts);
+            if facts[0] != facts[1] {
+                return json!(facts);
+            }
+        }
         let is_text = pair.iter().all(|value| value.is_null() || value.is_string());
         if !self.logs_texts || !is_text || field.split(['.', '_']).any(|word| WITHHELD.contains(&word)) {
             return json!([]);
         }
         json!(excerpts(pair.map(|value| value.as_str().map(masked))))
     }
+}
+
+/// The names of the facts in a list of conditions. The values are left out, because they can be a customer's address or
+/// name.
+fn tested_facts(conditions: &Value) -> Option<Vec<String>> {
+    let names = conditions.as_array()?.iter().map(|condition| condition["fact"].as_str().map(masked));
+    names.collect()
 }
 
 /// A list as an object, with keys from 1.
@@ -180,6 +194,19 @@ mod tests {
             json!(patched(stored, body).await.fields),
             json!({ "url": [], "key": [], "when": [], "config": [] })
         );
+    }
+
+    #[actix_web::test]
+    async fn conditions_are_recorded_as_the_facts_that_they_test() {
+        let subject = json!({ "fact": "subject", "contains": "Mia Wong" });
+        let email = json!({ "fact": "email", "is": ["mia@home.example"] });
+        for (when, expected) in [
+            (json!([subject, email]), json!([["subject"], ["subject", "email"]])),
+            (json!([{ "fact": "subject", "contains": "Ann Lee" }]), json!([])),
+        ] {
+            let changes = patched(json!({ "when": [subject] }), json!({ "when": when })).await;
+            assert_eq!(json!(changes.fields), json!({ "when": expected }));
+        }
     }
 
     #[actix_web::test]
