@@ -53,7 +53,7 @@ pub use directory::coverage::{Coverage, CoverageSearch, trusted_addresses};
 pub use directory::{IDENTITY_DEVICE, REST_DEVICE, further_identifier, identifier_hash};
 pub use earlier::inherited::inherited_sources;
 pub use inbox::index::IndexBackfill;
-pub use inbox::line::{EarlierMessages, ListDetails};
+pub use inbox::line::{EarlierMessages, ListDetails, ListedConversation};
 pub use inbox::{InboxCount, InboxFilter, InboxOrder, InboxPage, InboxPosition, InboxReader};
 pub use known_customer::{DisclosedView, InternalView, KnownCustomer, names_attribute};
 pub use outcome::{ApplyError, Effect, Outcome, Rejection, Reply};

@@ -167,7 +167,10 @@ handlers! {
     PollRequest => |request| Ok(forwarded_poll(hub, &request.connection, request.after).await),
     InboxRequest => |request| {
         let page = read(node, move |node| inbox::local_list(node, &request)).await?;
-        with_earlier_messages(node, page, |page| page.lines.iter_mut().map(|(_, line)| line).collect()).await
+        with_earlier_messages(node, page, |page| {
+            let lines = page.lines.iter_mut().map(|(_, line)| line);
+            lines.filter(|line| !page.earlier.contains(&line.session)).collect()
+        }).await
     },
     CountsRequest => |request| {
         warm_up_searches(hub, node, request.site);

@@ -63,7 +63,10 @@ export type DeskView = Override<
 export type WaitingView = SiteResponse<'WaitingView', 'session' | 'conversation'>
 
 /** A page of the inbox. Its rows have the same type as those that the socket sends. */
-export type InboxPage = Override<SiteResponse<'InboxView'>, { lines: readonly LineView[]; unread?: number }>
+export type InboxPage = Override<
+  SiteResponse<'InboxView'>,
+  { lines: readonly LineView[]; unread?: number; earlier?: readonly SiteResponse<'EarlierLine'>[] }
+>
 export type CountsView = Override<
   Omit<SiteResponse<'InboxCounts'>, 'online_visitors'>,
   { agents: readonly SiteResponse<'AgentCount', 'agent' | 'open'>[] }

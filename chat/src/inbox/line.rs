@@ -1,6 +1,7 @@
 //! Builds the summary that a list shows for a conversation: the visitor, the last message, and what is pending. It does
 //! not read the archive, so archived messages are not shown.
 
+use super::InboxFilter;
 use crate::apply::{Shard, Work};
 use crate::limits::{INBOX_LINE_EVENTS, INBOX_LINE_EVENTS_MAX, INBOX_TEXT_CHARS, INBOX_UNREAD_MAX};
 use crate::outcome::ApplyError;
@@ -9,6 +10,7 @@ use crate::session::automatic::AutomaticText;
 use crate::session::log::event_log::event_bytes;
 use crate::session::log::history::{self, HistoryRange};
 use crate::session::log::notes::refused_reply_text;
+use crate::session::tickets::past_conversations::PastConversationRow;
 use crate::session::tickets::turn::Turn;
 use crate::state::rows::{InboxRow, Rows};
 use proto::client::InboxLine;
@@ -32,6 +34,15 @@ pub struct ListDetails {
     pub resolved_by: Option<AgentId>,
     /// If the last message is an email that was stored late, when its mailbox received it, in milliseconds since 1970.
     pub received_ms: Option<u64>,
+}
+
+/// The conversation that a list shows for a session.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ListedConversation {
+    /// The one that [`Shard::inbox_summary`] describes.
+    Last,
+    Earlier(Box<InboxLine>),
+    Omitted,
 }
 
 /// The messages from before a sign-in that a summary lacks. They stay in the anonymous session, usually on another
@@ -85,13 +96,73 @@ impl Shard {
         Ok(self.with_session(rows, id, details)?.transpose()?.unwrap_or_default())
     }
 
-    /// Whether reports would count the session's close as a resolution: it is not spam, merged or a side conversation.
+    /// Selects a closed session's newest conversation that reports count as resolved, so not spam, a merged ticket or
+    /// a side conversation. An earlier one must match the filter too.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn counts_as_resolved(&self, rows: &dyn Rows, id: SessionId) -> Result<bool, ApplyError> {
-        let counts =
-            |session: &Session| !session.has_status(SPAM) && !session.is_side() && session.merge_target().is_none();
-        Ok(self.with_session(rows, id, counts)? == Some(true))
+    pub fn resolved_conversation(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        filter: &InboxFilter,
+    ) -> Result<ListedConversation, ApplyError> {
+        let is_spam = |session: &Session| {
+            (!session.is_side() && session.merge_target().is_none()).then(|| session.has_status(SPAM))
+        };
+        let Some(is_spam) = self.with_session(rows, id, is_spam)?.flatten() else {
+            return Ok(ListedConversation::Omitted);
+        };
+        if !is_spam {
+            return Ok(ListedConversation::Last);
+        }
+        let past = self.past_conversations_of(rows, id)?;
+        let resolved = past.values().rfind(|past| !past.is_spam && past.matches(filter));
+        resolved.map_or(Ok(ListedConversation::Omitted), |past| self.earlier_conversation(rows, past))
+    }
+
+    /// Selects the conversation that has the session's last rating. An earlier one must match the filter too.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn rated_conversation(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        filter: &InboxFilter,
+    ) -> Result<ListedConversation, ApplyError> {
+        let earlier = |session: &Session| {
+            session.rating.map(|rating| rating.conversation).filter(|rated| *rated < session.conversations)
+        };
+        let Some(rated) = self.with_session(rows, id, earlier)?.flatten() else { return Ok(ListedConversation::Last) };
+        match self.past_conversations_of(rows, id)?.get(&rated) {
+            Some(past) if past.matches(filter) => self.earlier_conversation(rows, past),
+            Some(_) => Ok(ListedConversation::Omitted),
+            // It has expired, or was followed by another conversation before version 7.
+            None => Ok(ListedConversation::Last),
+        }
+    }
+
+    /// The summary keeps the session's time, because that is its position in the list.
+    fn earlier_conversation(
+        &self,
+        rows: &dyn Rows,
+        past: &PastConversationRow,
+    ) -> Result<ListedConversation, ApplyError> {
+        let describe = |session: &Session| -> Result<ListedConversation, ApplyError> {
+            let row = InboxRow { last_ms: session.log.last_ms(), ..past.entry.row.clone() };
+            let score = (row.score > 0).then_some(row.score);
+            let last = LastMessage::up_to(rows, past.session, session, past.last_seq, false)?;
+            let line = line_with(&self.work, past.session, session, row, last);
+            Ok(ListedConversation::Earlier(Box::new(InboxLine {
+                conversation: past.conversation,
+                score,
+                comment: score.and(line.comment.clone()),
+                snoozed_until_ms: None,
+                sla: None,
+                left_ms: None,
+                ..line
+            })))
+        };
+        self.with_session(rows, past.session, describe)?.unwrap_or(Ok(ListedConversation::Omitted))
     }
 
     /// Returns a conversation's summary for lists, or `None` if the session is not in any list.
@@ -154,6 +225,13 @@ impl Shard {
     }
 }
 
+impl PastConversationRow {
+    /// Ignores the search terms, because only the session has the visitor's details.
+    fn matches(&self, filter: &InboxFilter) -> bool {
+        filter.without_terms().matches(&self.entry)
+    }
+}
+
 fn line(
     work: &Work,
     rows: &dyn Rows,
@@ -162,8 +240,12 @@ fn line(
     row: InboxRow,
 ) -> Result<InboxLine, ApplyError> {
     let last = LastMessage::of(rows, id, session, needs_agent(row.standing))?;
+    Ok(line_with(work, id, session, row, last))
+}
+
+fn line_with(work: &Work, id: SessionId, session: &Session, row: InboxRow, last: LastMessage) -> InboxLine {
     let unread = last.unread_or_marked(session);
-    Ok(InboxLine {
+    InboxLine {
         session: id,
         visitor: session.visitor,
         state: row.standing,
@@ -188,7 +270,7 @@ fn line(
         sla: session.open.and_then(|_| session.sla_clock(work)),
         left_ms: session.open.and(session.stats.departure()).map(|mark| mark.left_ms),
         message_ms: last.from.map(|_| last.at_ms),
-    })
+    }
 }
 
 /// Whether the summary of a session, as it is stored, has unread messages.
@@ -276,15 +358,25 @@ struct LastMessage {
 }
 
 impl LastMessage {
-    /// Reads backward until it has found the last message and all unread ones.
     fn of(rows: &dyn Rows, id: SessionId, session: &Session, needs_agent: bool) -> Result<LastMessage, ApplyError> {
+        LastMessage::up_to(rows, id, session, session.log.head(), needs_agent)
+    }
+
+    /// Reads backward from `last_seq` until it has found the last message and all unread ones.
+    fn up_to(
+        rows: &dyn Rows,
+        id: SessionId,
+        session: &Session,
+        last_seq: u64,
+        needs_agent: bool,
+    ) -> Result<LastMessage, ApplyError> {
         let log = &session.log;
-        let oldest = log.archived.last().max(session.erased).max(log.head().saturating_sub(INBOX_LINE_EVENTS_MAX));
+        let oldest = log.archived.last().max(session.erased).max(last_seq.saturating_sub(INBOX_LINE_EVENTS_MAX));
         // Staff may have read and answered a ticket in a mail program.
         let is_answered = session.about.channel.has_tickets() && session.turn() == Turn::Theirs;
         let mut found = LastMessage { needs_agent, is_counting: needs_agent && !is_answered, ..LastMessage::default() };
         let moved = session.link.open_thread().map_or(&[][..], |open| open.moved.as_slice());
-        let mut next = log.head();
+        let mut next = last_seq;
         let mut bytes = 0;
         while next > oldest && bytes < BYTES_MAX && found.is_incomplete() {
             let limit = INBOX_LINE_EVENTS.min(usize::try_from(next - oldest).unwrap_or(usize::MAX));

@@ -149,13 +149,18 @@ impl InboxFilter {
         !self.contacts && (self.standings.is_empty() || has_open)
     }
 
+    /// The filter without the fields in which the conversations of a group of open ones can differ.
+    fn for_groups(&self) -> InboxFilter {
+        InboxFilter { label: None, rating: None, from_ms: None, to_ms: None, ..self.without_terms() }
+    }
+
+    fn without_terms(&self) -> InboxFilter {
+        InboxFilter { search_terms: Vec::new(), ..self.clone() }
+    }
+
     /// Whether it matches all or none of the conversations in each group of open ones.
     fn selects_groups(&self) -> bool {
-        self.label.is_none()
-            && self.rating.is_none()
-            && self.from_ms.is_none()
-            && self.to_ms.is_none()
-            && self.search_terms.is_empty()
+        *self == self.for_groups()
     }
 
     fn matches_visitor(&self, search_text: &str) -> bool {
@@ -276,8 +281,8 @@ impl InboxReader {
         visit: &mut dyn FnMut(OpenConversation<'_>) -> Result<(), ApplyError>,
     ) -> Result<(), ApplyError> {
         let terms = folded_terms(&filter.search_terms);
-        let without_terms = InboxFilter { search_terms: Vec::new(), ..filter.clone() };
-        let for_groups = InboxFilter { label: None, rating: None, from_ms: None, to_ms: None, ..without_terms.clone() };
+        let without_terms = filter.without_terms();
+        let for_groups = filter.for_groups();
         let stored = self.stored_open.of_site(rows, self.site)?;
         let groups = stored.groups().iter().filter(|group| for_groups.matches(group.entry()));
         for row in groups.flat_map(|group| &group.rows) {

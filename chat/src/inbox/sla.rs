@@ -11,7 +11,7 @@ use proto::ids::SessionId;
 use proto::peer::search::Standing;
 
 impl InboxReader {
-    /// Returns the conversations of a site that are in this SLA state at `now_ms`.
+    /// Returns the conversations of a site that are in this SLA state at `now_ms`, in no order.
     pub(crate) fn in_sla_state(
         &self,
         rows: &dyn Rows,
@@ -40,9 +40,8 @@ impl InboxReader {
                 schedule.clock(target, row.team, row.channel, row.waiting_since_ms).as_ref().is_some_and(is_late)
             }),
         };
-        self.for_each_open(rows, &mut |open| {
-            if filter.matches(open.entry)
-                && may_be_late(&open.entry.row)
+        self.for_each_match(rows, filter, &mut |open| {
+            if may_be_late(&open.entry.row)
                 && let Some(clock) = self.clock_of(rows, open)?.filter(is_late)
             {
                 visit(open, clock);

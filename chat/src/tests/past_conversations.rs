@@ -6,7 +6,7 @@ use crate::automation::{Rule, RuleSite};
 use crate::inbox::entry::InboxEntry;
 use crate::state::keys;
 use crate::state::rows::InboxRow;
-use crate::{InboxFilter, NumberKey, PastConversationRow, Reply, RowKind, RuleCondition};
+use crate::{InboxFilter, ListedConversation, NumberKey, PastConversationRow, Reply, RowKind, RuleCondition};
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{Command, Party};
 use proto::model::action::Act;
@@ -228,6 +228,38 @@ fn earlier_conversation_stays_marked_as_spam() {
     let marks: Vec<_> =
         list(&world, &InboxFilter::all(SITE)).iter().map(|one| (one.conversation, one.is_spam)).collect();
     assert_eq!(marks, [(2, false), (1, true)]);
+}
+
+#[test]
+fn lists_show_the_resolved_or_rated_conversation_before_spam() {
+    let mut world = site(7);
+    chat_on_day(&mut world, 1);
+    let all = InboxFilter::all(SITE);
+    assert_eq!(world.shard.resolved_conversation(&world.rows, session(1), &all).unwrap(), ListedConversation::Last);
+    assert_eq!(world.shard.rated_conversation(&world.rows, session(1), &all).unwrap(), ListedConversation::Last);
+    world.at(2 * DAY_MS, say(1, Party::Visitor, 2, "one more thing"));
+    world.at(2 * DAY_MS, close(1, Party::Visitor));
+    for n in [3, 4] {
+        world.at(n * DAY_MS, say(1, Party::Visitor, n, "cheap watches"));
+        let change = TicketChange::Spam(true);
+        let spam = Command::Ticket { session: session(1), site: SITE, by: Party::System, open: Some(n), change };
+        assert_eq!(world.at(n * DAY_MS, spam), Reply::Done);
+
+        let resolved = world.shard.resolved_conversation(&world.rows, session(1), &all).unwrap();
+        let ListedConversation::Earlier(line) = resolved else { panic!("{resolved:?}") };
+        assert_eq!((line.conversation, line.text.as_str(), line.at_ms), (2, "one more thing", n * DAY_MS));
+        assert_eq!((line.score, line.comment.as_deref()), (None, None));
+
+        let rated = world.shard.rated_conversation(&world.rows, session(1), &all).unwrap();
+        let ListedConversation::Earlier(line) = rated else { panic!("{rated:?}") };
+        assert_eq!((line.conversation, line.text.as_str(), line.agent), (1, "good day", Some(AgentId(ANN))));
+        assert_eq!((line.score, line.comment.as_deref()), (Some(1), Some("comment 1")));
+
+        let today = InboxFilter { from_ms: Some(n * DAY_MS), ..all.clone() };
+        let resolved_today = world.shard.resolved_conversation(&world.rows, session(1), &today).unwrap();
+        assert_eq!(resolved_today, ListedConversation::Omitted);
+        world.checkpoint_and_evict();
+    }
 }
 
 #[test]

@@ -25,6 +25,8 @@ const JSON: [(&str, &str); 1] = [("content-type", "application/json")];
 const LABEL_COLOR: &str = "#667085";
 /// The room that an attachment's ID needs in a batch.
 const ATTACHMENT_JSON_BYTES: usize = 64;
+/// A node reopens a batch's conversations one at a time, so a full batch would make a long request.
+const REOPENED_ITEMS_MAX: usize = 50;
 
 struct Importer<'a> {
     api: &'a Api,
@@ -35,6 +37,8 @@ struct Importer<'a> {
     /// The settings of every request, without items.
     settings: Batch,
     lanes: [Lane; LANES],
+    /// Set while conversations are reopened. They share one lane, which keeps their order.
+    is_reopening: bool,
     report: Report,
     ticker: Ticker,
 }
@@ -65,13 +69,26 @@ pub fn run(api: &Api, dir: &Path, options: &Options) -> anyhow::Result<()> {
     };
     let is_dry_run = options.dry_run;
     let ticker = Ticker::start();
-    let mut importer =
-        Importer { api, dir, is_dry_run, index: &index, lines, settings, lanes: Default::default(), report, ticker };
+    let mut importer = Importer {
+        api,
+        dir,
+        is_dry_run,
+        index: &index,
+        lines,
+        settings,
+        lanes: Default::default(),
+        is_reopening: false,
+        report,
+        ticker,
+    };
     importer.send_progress()?;
     importer.add_settings()?;
     importer.add_lines_without_messages(&threads)?;
-    threads.iter().try_for_each(|messages| importer.add_conversation(messages))?;
-    importer.finish()?;
+    let reopened = if options.reopen { index.take_open_emails(&mut threads) } else { Vec::new() };
+    importer.store_conversations(&threads)?;
+    // A ticket waits from the moment it is reopened, so this order becomes that of the lists and the queue.
+    importer.is_reopening = true;
+    importer.store_conversations(&reopened)?;
     importer.report.progress.finished = true;
     importer.send_progress()?;
     let (report, verb) = (importer.report, if is_dry_run { "would import" } else { "imported" });
@@ -145,6 +162,12 @@ impl Importer<'_> {
         Ok(())
     }
 
+    /// Returns once all batches are stored.
+    fn store_conversations(&mut self, threads: &[&[IndexedMessage]]) -> anyhow::Result<()> {
+        threads.iter().try_for_each(|messages| self.add_conversation(messages))?;
+        self.finish()
+    }
+
     fn add_conversation(&mut self, messages: &[IndexedMessage]) -> anyhow::Result<()> {
         let (place, customer) = self.index.conversations[messages[0].conversation];
         let Line::Conversation(conversation) = self.lines.read_at(place)? else { return Err(changed().into()) };
@@ -176,8 +199,9 @@ impl Importer<'_> {
     /// Returns the item's lane.
     fn add_item(&mut self, item: &Item) -> anyhow::Result<usize> {
         // The list of messages and the mark of the last item are added later.
-        let (lane, bytes) = (lane_of(item), json_bytes(item)? + 32);
-        if self.lanes[lane].items.len() >= ITEMS_MAX || self.lanes[lane].bytes + bytes > ITEMS_BYTES_MAX {
+        let bytes = json_bytes(item)? + 32;
+        let (lane, items_max) = if self.is_reopening { (0, REOPENED_ITEMS_MAX) } else { (lane_of(item), ITEMS_MAX) };
+        if self.lanes[lane].items.len() >= items_max || self.lanes[lane].bytes + bytes > ITEMS_BYTES_MAX {
             self.flush(lane)?;
         }
         self.lanes[lane].items.push(item.clone());

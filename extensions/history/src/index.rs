@@ -2,7 +2,7 @@
 //! Invariant: it keeps only the file positions of customers, conversations and messages, so that memory stays small.
 
 use crate::check::{Checked, require};
-use crate::format::{Agent, File, Line, State};
+use crate::format::{Agent, File, Line, Message, State};
 use crate::hash;
 use crate::lines::{Lines, Place};
 use anyhow::bail;
@@ -30,6 +30,8 @@ pub struct Index {
     pub mailboxes: BTreeMap<String, u64>,
     /// The number of unresolved email conversations, by the ID of their agent.
     pub open_emails: BTreeMap<String, u64>,
+    /// The positions of those conversations in `conversations`.
+    open_email_positions: HashSet<usize>,
     /// The number of unresolved conversations on other channels.
     pub open_others: u64,
     /// A rejected message's line for each conversation that has one, by the position in `conversations`.
@@ -49,6 +51,28 @@ pub struct IndexedMessage {
     pub at_ms: u64,
     pub place: Place,
     id_hash: u64,
+    kind: MessageKind,
+}
+
+/// What a message means for the customer's wait.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum MessageKind {
+    Question,
+    Answer,
+    /// A note or an automatic text.
+    Other,
+}
+
+impl MessageKind {
+    fn of(message: &Message) -> MessageKind {
+        if message.from == "customer" {
+            MessageKind::Question
+        } else if message.agent().is_some() && !message.private {
+            MessageKind::Answer
+        } else {
+            MessageKind::Other
+        }
+    }
 }
 
 impl Index {
@@ -89,6 +113,16 @@ impl Index {
         let mut all: Vec<_> = self.messages.chunk_by(|one, next| one.conversation == next.conversation).collect();
         all.sort_by_key(|messages| messages.last().map(|message| message.at_ms));
         all
+    }
+
+    /// Removes the unresolved emails from `threads` and returns them, the customer who has waited longest first.
+    pub fn take_open_emails<'a>(&self, threads: &mut Vec<&'a [IndexedMessage]>) -> Vec<&'a [IndexedMessage]> {
+        let (mut open, others): (Vec<_>, Vec<_>) = std::mem::take(threads)
+            .into_iter()
+            .partition(|messages| self.open_email_positions.contains(&messages[0].conversation));
+        *threads = others;
+        open.sort_by_cached_key(|messages| waits_since_ms(messages).unwrap_or(u64::MAX));
+        open
     }
 
     /// Keeps the oldest message with each ID in a conversation. Returns the lines of the others.
@@ -154,7 +188,10 @@ impl Index {
                     *self.mailboxes.entry(one.mailbox.to_ascii_lowercase()).or_default() += 1;
                 }
                 match one.state {
-                    State::Open if one.channel == "email" => *self.open_emails.entry(one.agent).or_default() += 1,
+                    State::Open if one.channel == "email" => {
+                        *self.open_emails.entry(one.agent).or_default() += 1;
+                        self.open_email_positions.insert(self.conversations.len());
+                    }
                     State::Open => self.open_others += 1,
                     State::Closed => {}
                 }
@@ -170,11 +207,18 @@ impl Index {
                 require(message.at_ms <= now_ms, "at_ms: is in the future")?;
                 message.files.iter().try_for_each(check_file)?;
                 let id_hash = hash(&message.id) as u64;
-                self.messages.push(IndexedMessage { conversation, at_ms: message.at_ms, place, id_hash });
+                let kind = MessageKind::of(&message);
+                self.messages.push(IndexedMessage { conversation, at_ms: message.at_ms, place, id_hash, kind });
             }
         }
         Ok(())
     }
+}
+
+/// The time of the customer's first message that no agent has answered.
+fn waits_since_ms(messages: &[IndexedMessage]) -> Option<u64> {
+    let unanswered = messages.iter().rev().take_while(|message| message.kind != MessageKind::Answer);
+    unanswered.filter(|message| message.kind == MessageKind::Question).map(|message| message.at_ms).min()
 }
 
 #[cfg(test)]
@@ -207,6 +251,40 @@ mod tests {
         let order: Vec<u64> = index.threads().into_iter().flatten().map(|message| message.place.number).collect();
         assert_eq!(order, [8, 11, 7]);
         assert_eq!(index.gaps, HashMap::from([(0, 2)]));
+    }
+
+    #[test]
+    fn open_emails_are_sorted_by_their_first_unanswered_message() {
+        let mut file = vec![
+            json!({ "type": "header", "format": 1, "source": "crm" }),
+            json!({ "type": "agent", "id": "ann", "name": "Ann" }),
+        ];
+        for (id, state) in ["open", "open", "open", "open", "closed"].into_iter().enumerate() {
+            file.push(json!({ "type": "conversation", "id": id, "channel": "email", "state": state }));
+        }
+        for (conversation, at_ms, from, private) in [
+            (0, 1, "customer", false),
+            (0, 2, "agent:ann", false),
+            (1, 1, "customer", false),
+            (1, 2, "agent:ann", false),
+            (1, 8, "customer", false),
+            (2, 5, "customer", false),
+            (3, 3, "customer", false),
+            (3, 4, "system", false),
+            (3, 6, "agent:ann", true),
+            (3, 9, "customer", false),
+            (4, 1, "customer", false),
+        ] {
+            file.push(json!({ "type": "message", "id": at_ms, "conversation": conversation, "at_ms": at_ms,
+                "from": from, "private": private, "text": "a" }));
+        }
+        let text = file.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n");
+        let index = Index::read(&mut Lines::new(Cursor::new(text)), 100, |_| Ok(()), |_, _, cause| panic!("{cause}"));
+        let index = index.unwrap();
+        let mut threads = index.threads();
+        let open = index.take_open_emails(&mut threads);
+        assert_eq!(open.iter().map(|messages| messages[0].conversation).collect::<Vec<_>>(), [3, 2, 1, 0]);
+        assert_eq!(threads.len(), 1);
     }
 
     #[test]

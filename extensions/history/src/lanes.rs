@@ -1,6 +1,6 @@
 //! Keeps several batches of an import in flight, so that the cluster works while a batch waits for its commits.
-//! Invariant: all items of a customer or a conversation use one lane, and a lane has one batch in flight. So they are
-//! stored in order.
+//! Invariant: all items of a customer or a conversation use one lane at a time, and a lane has one batch in flight. So
+//! they are stored in order.
 
 use crate::batch::{Item, Stored};
 use crate::hash;

@@ -21,8 +21,11 @@ use proto::model::thread::{EmailAddress, EmailHeaders, Verification};
 use proto::model::ticket::{self, PRIORITY};
 use proto::peer::{Refused, ShardCall};
 use std::collections::HashMap;
+use std::time::Duration;
 
 const ITEMS_IN_FLIGHT: usize = 128;
+/// Gives each reopened conversation its own millisecond, by which lists sort it.
+const REOPEN_PAUSE: Duration = Duration::from_millis(1);
 /// How many Message-IDs the next reply refers to.
 const REFERENCES_MAX: usize = 10;
 const NOT_QUEUED_TEXT: &str = "the unresolved email needs a mailbox and a customer's address: \
@@ -68,8 +71,10 @@ impl<H: Host> Destination<'_, H> {
         if batch.number_max > IMPORT_NUMBER_MAX {
             return Err(invalid(format!("number_max: must not exceed {IMPORT_NUMBER_MAX}")));
         }
+        // Conversations wait from the moment they are reopened, so they must keep the order of the batch.
+        let in_flight = if batch.items.iter().any(|item| reopens(batch, item)) { 1 } else { ITEMS_IN_FLIGHT };
         let results = stream::iter(&batch.items).map(|item| Box::pin(self.store_item(batch, item)));
-        let results: Vec<_> = results.buffered(ITEMS_IN_FLIGHT).collect().await;
+        let results: Vec<_> = results.buffered(in_flight).collect().await;
         let mut stored = Stored::default();
         for (item, result) in batch.items.iter().zip(results) {
             match result {
@@ -136,6 +141,9 @@ impl<H: Host> Destination<'_, H> {
 
     /// An error comes with the customer's line if the customer was refused too.
     async fn store_item(&self, batch: &Batch, item: &Item) -> Result<(SessionId, Vec<Rejected>), (Error, Option<u64>)> {
+        if reopens(batch, item) {
+            self.host.sleep(REOPEN_PAUSE).await;
+        }
         self.check_origin(batch, item).await.map_err(|error| (error, item.customer_line))?;
         let (parent, customer_rejected) =
             self.store_customer(batch, item).await.map_err(|error| (error, item.customer_line))?;
@@ -401,6 +409,12 @@ impl<H: Host> Destination<'_, H> {
         let target = command.target().expect("an import's commands name a session or a site");
         Box::pin(self.host.call(target, ShardCall::Propose(command))).await.map(drop)
     }
+}
+
+/// Whether storing the item puts its conversation into the queue.
+fn reopens(batch: &Batch, item: &Item) -> bool {
+    let is_open_email = |one: &Conversation| one.state == State::Open && one.channel == "email";
+    batch.reopen == Some(true) && item.is_last && item.conversation.as_ref().is_some_and(is_open_email)
 }
 
 /// The session that an item had on the site that exported it.

@@ -973,6 +973,10 @@ export interface components {
             readonly route?: number | null;
             readonly teams: readonly components["schemas"]["TeamDryRunView"][];
         };
+        readonly EarlierLine: {
+            readonly number?: number | null;
+            readonly session: string;
+        };
         readonly EditBody: {
             readonly of: number;
             readonly text: string;
@@ -1426,6 +1430,7 @@ export interface components {
             readonly waits_since_ms?: number | null;
         };
         readonly InboxView: {
+            readonly earlier?: readonly components["schemas"]["EarlierLine"][];
             readonly lines: readonly components["schemas"]["InboxLine"][];
             readonly next?: string | null;
             readonly partial: boolean;

@@ -43,6 +43,10 @@ export interface InboxRow {
   marks?: Marks & { conversation: number | null }
   /** The last event of a loaded ticket. Any event can change its turn or its links. */
   ticketHead?: number | undefined
+  /** Counts the session's conversations from 1. Only rows from the server have it. */
+  conversation?: number | null
+  /** Set if the row shows an earlier conversation than the session's last one, so the session's ticket does not apply. */
+  earlier?: { number: number | null }
 }
 
 /** A conversation that is reopened this soon keeps its waiting time, as on the server. */
@@ -146,6 +150,7 @@ export const rowFromView = (view: LineView): InboxRow => ({
   snoozedUntil: view.snoozed_until_ms,
   sla: view.sla ?? null,
   hasLeft: view.left_ms != null,
+  conversation: view.conversation,
 })
 
 /** Merges the console's own, newer row into the one that the server listed. The server's times decide the order. */

@@ -263,3 +263,29 @@ test('spam that a push adds to Resolved leaves it, and returns once it is resolv
   close('s2')
   expect(await settle()).toEqual(['s1', 's2'])
 })
+
+test.each(['resolved', 'ratings'] as const)('%s keeps the earlier conversation of a session with spam', async view => {
+  setUp()
+  site.visitor('s1', 'Cheap watches', MINUTE)
+  site.append('s1', { kind: 'closed', by: { kind: 'agent', id: 'a1' } })
+  site.append('s1', { kind: 'rated', conversation: 1, score: 5 })
+  site.tickets = [{ session: 's1', number: 3, spam: true } as Ticket]
+  vi.stubGlobal('fetch', async (...request: Parameters<typeof site.fetch>) => {
+    const response = await site.fetch(...request)
+    if (!/inbox\?(state=closed|rating_min=1)&sort/.test(String(request[0]))) return response
+    const page = await response.json()
+    const lines = [{ ...page.lines[0], text: 'Thanks' }]
+    return Response.json({ ...page, lines, earlier: [{ session: 's1', number: 1 }] })
+  })
+  await open(view)
+  site.append('s1', { kind: 'label', label: 'junk', on: true })
+  await vi.advanceTimersByTimeAsync(600)
+  expect(shown()).toEqual(['s1: Thanks'])
+  desk.tickets.setVisible(
+    'list',
+    lists.state.entries.flatMap(({ row }) => row ?? []),
+  )
+  await vi.advanceTimersByTimeAsync(20_000)
+  expect(desk.tickets.get('s1')?.spam).toBe(true)
+  expect(lists.state.entries.map(({ row }) => row?.earlier)).toEqual([{ number: 1 }])
+})

@@ -88,7 +88,17 @@ export class Inbox {
 
   /** Whether only a reload can tell if this changed row belongs in the list. Rows do not name their mailbox. */
   mayLack(row: InboxRow): boolean {
+    if (this.#mayListEarlier(row)) return true
     return Boolean(this.filters.mailbox) && !this.get(row.session) && matchesFilters(this.filters, row)
+  }
+
+  /** A changed row describes its session's last conversation, but the list may show the rated or resolved one. */
+  #mayListEarlier(row: InboxRow): boolean {
+    const known = this.get(row.session)
+    const { state, rating_min, rating_max } = this.filters
+    const isRatings = !state && Boolean(rating_min ?? rating_max)
+    const hasReturned = (row.conversation ?? 1) > 1 && row.conversation !== known?.conversation
+    return (Boolean(known?.earlier) || (isRatings && hasReturned)) && matchesFilters(this.filters, row)
   }
 
   /** Removes a session that no longer belongs in this list. */
@@ -144,7 +154,7 @@ export class Inbox {
     let total: number | null
     do {
       const page = await this.#fetchPage(next, this.#wantedCount - found.length)
-      found.push(...page.lines.map(rowFromView))
+      found.push(...rowsOf(page))
       isPartial ||= page.partial
       ;({ next, total } = page)
     } while (next !== null && found.length < this.#wantedCount)
@@ -160,8 +170,9 @@ export class Inbox {
     this.#add([...found, ...missed], before)
   }
 
-  #append({ lines, next, total, partial }: InboxPage) {
-    const found = lines.map(rowFromView)
+  #append(page: InboxPage) {
+    const { next, total, partial } = page
+    const found = rowsOf(page)
     this.#next = next
     this.#lastLoaded = found.at(-1) ?? this.#lastLoaded
     this.total = total
@@ -191,7 +202,7 @@ export class Inbox {
 
   /** Inserts, moves or removes a row. Returns whether the list has changed. */
   #put(update: RowUpdate): boolean {
-    if (!this.isLoaded) return false
+    if (!this.isLoaded || this.#mayListEarlier(update.row)) return false
     const known = this.#bySession.get(update.row.session)
     if (this.filters.mailbox && !known) return false
     const row = reuseUnchanged(known, known && update.isOwn ? mergeRows(known, update.row) : update.row)
@@ -211,6 +222,12 @@ export class Inbox {
     return true
   }
 }
+
+const rowsOf = ({ lines, earlier }: InboxPage): InboxRow[] =>
+  lines.map(line => {
+    const found = earlier?.find(({ session }) => session === line.session)
+    return found ? { ...rowFromView(line), earlier: { number: found.number } } : rowFromView(line)
+  })
 
 /** Finds the position of a row in sorted rows, by binary search. */
 function insertionIndex(

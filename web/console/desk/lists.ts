@@ -711,7 +711,7 @@ export class Lists extends Observable<ListState> {
 
   /** A node omits spam, merged tickets and side conversations, but a pushed row does not say why it is closed. */
   #withoutUnresolved(rows: readonly InboxRow[]): InboxRow[] {
-    return rows.filter(row => !this.#desk.tickets.isClosedUnresolved(row))
+    return rows.filter(row => row.earlier || !this.#desk.tickets.isClosedUnresolved(row))
   }
 
   /** Returns the same object while nothing has changed, so that its row is not rendered again. */

@@ -160,7 +160,7 @@ export const Row = memo((props: RowProps) => {
       )}
       <span class="row-badges">
         {props.isOnline && <span class="sr-only">{t('visitor.online')}</span>}
-        <TicketNumber number={props.ticket?.number} />
+        <TicketNumber number={(row?.earlier ?? props.ticket)?.number} />
         {!hasSubjectLine && tags}
         {isNew && row && (
           <span class={hasSubjectLine ? 'sr-only' : 'count'}>

@@ -172,7 +172,7 @@ export function Rows({ title }: { title: string }) {
                   {row.kind === 'entry' && (
                     <Row
                       entry={row.entry}
-                      ticket={tickets.get(row.entry.session)}
+                      ticket={row.entry.row?.earlier ? undefined : tickets.get(row.entry.session)}
                       mergedInto={tickets.get(tickets.get(row.entry.session)?.merge_target ?? '')?.number}
                       replying={lists.replying[row.entry.session]}
                       isActive={row.entry.session === activeSession}

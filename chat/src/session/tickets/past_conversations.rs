@@ -173,18 +173,31 @@ impl Shard {
         for &id in ids {
             let last = self.with_session(rows, id, |session| (session.site == site).then(|| session.labels.clone()))?;
             let Some(last) = last.flatten() else { continue };
-            let mut past = BTreeMap::new();
-            scan(rows, &keys::past_conversations(id), None, |row| {
-                past.insert(row.conversation, row.entry.row.labels);
-                past.len() < INBOX_SCAN_MAX
-            })?;
-            for (_, change) in self.past_conversations.range((id, 0)).take_while(|(key, _)| key.0 == id) {
-                let kept = if change.is_deleted { Vec::new() } else { change.row.entry.row.labels.clone() };
-                past.insert(change.row.conversation, kept);
-            }
-            labels.extend(past.into_values().flatten().chain(last));
+            let past = self.past_conversations_of(rows, id)?;
+            labels.extend(past.into_values().flat_map(|past| past.entry.row.labels).chain(last));
         }
         Ok(labels)
+    }
+
+    /// The summaries of a session by conversation. At most `INBOX_SCAN_MAX` stored ones are read.
+    pub(crate) fn past_conversations_of(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+    ) -> Result<BTreeMap<u64, PastConversationRow>, ApplyError> {
+        let mut past = BTreeMap::new();
+        scan(rows, &keys::past_conversations(id), None, |row| {
+            past.insert(row.conversation, row);
+            past.len() < INBOX_SCAN_MAX
+        })?;
+        for (_, change) in self.past_conversations.range((id, 0)).take_while(|(key, _)| key.0 == id) {
+            if change.is_deleted {
+                past.remove(&change.row.conversation);
+            } else {
+                past.insert(change.row.conversation, change.row.clone());
+            }
+        }
+        Ok(past)
     }
 
     fn change_past(&mut self, row: PastConversationRow, is_deleted: bool) {

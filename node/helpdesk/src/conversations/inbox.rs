@@ -15,15 +15,16 @@ use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::query::QueryTime;
 use node_services::http::route::Route;
-use node_sockets::calls::ask::members;
+use node_sockets::calls::ask::{ask, leader_of, members};
 use node_sockets::calls::sessions::SessionState;
 use node_sockets::reads::inbox::{
     InboxRequest, LINES_MAX, Lines, LinesRequest, PartialInboxPage, Place, Sort, earlier,
 };
+use node_sockets::reads::reports::ConversationNumbersRequest;
 use node_sockets::site::desk::ChannelName;
 use proto::client::{InboxLine, SlaState};
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::AgentRole;
+use proto::log::command::{AgentRole, Target};
 use serde::de::IntoDeserializer;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -126,13 +127,49 @@ pub struct InboxView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub unread: Option<u64>,
+    /// The lines that describe an earlier conversation than their session's last one: the one that was resolved before
+    /// spam, or that was rated. Omitted if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub earlier: Vec<EarlierLine>,
     /// Whether some conversations are missing because a shard currently has no leader.
     pub partial: bool,
 }
 
+#[derive(Debug, Serialize, ToSchema)]
+pub struct EarlierLine {
+    #[schema(value_type = String)]
+    pub session: SessionId,
+    /// The conversation's ticket number. Null if it has none, or while the desk's shard has no leader.
+    pub number: Option<u64>,
+}
+
 pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>) -> Answer<InboxView> {
-    let request = InboxRequest { only_resolved: query.state.is_some(), ..request_of(&app, site, &query).await? };
-    Ok(Json(read_page(&app, &request).await?))
+    let mut request = request_of(&app, site, &query).await?;
+    request.only_resolved = query.state.is_some();
+    // The other filters ask about the conversation that is open now.
+    request.shows_rated =
+        request.rating.is_some() && query.state.is_none() && request.sla.is_none() && !request.waiting_for_customer;
+    let mut page = read_page(&app, &request).await?;
+    if !page.earlier.is_empty() {
+        page.earlier = Box::pin(numbered(&app, site, &page)).await;
+    }
+    Ok(Json(page))
+}
+
+/// Returns the page's earlier lines with their ticket numbers. A list is useful without them, so this does not fail.
+async fn numbered(app: &App, site: SiteId, page: &InboxView) -> Vec<EarlierLine> {
+    let lines = page.lines.iter().filter(|line| page.earlier.iter().any(|one| one.session == line.session));
+    let conversations = lines.map(|line| (line.session, line.conversation)).collect();
+    let request = ConversationNumbersRequest { site, conversations };
+    let numbers = match leader_of(app, app.cluster.router.shard_of(Target::Desk(site))) {
+        Ok(desk) => ask(app, desk, &request).await.unwrap_or_default(),
+        Err(_) => Vec::new(),
+    };
+    let sessions = request.conversations.iter().map(|(session, _)| *session);
+    sessions
+        .enumerate()
+        .map(|(at, session)| EarlierLine { session, number: numbers.get(at).copied().flatten() })
+        .collect()
 }
 
 /// Validates a query, and resolves its names.
@@ -153,6 +190,7 @@ pub async fn request_of(app: &Data<App>, site: SiteId, query: &InboxQuery) -> Re
         sla: query.sla,
         waiting_for_customer: query.waiting_for_customer == Some(true),
         only_resolved: false,
+        shows_rated: false,
         count_unread: query.count_unread == Some(true),
         sort: query.sort.unwrap_or_default(),
         after: id_of("after", query.after.as_deref())?,
@@ -181,6 +219,7 @@ pub async fn read_page(app: &App, request: &InboxRequest) -> Result<InboxView, P
         // A conversation can move down the list between the two requests.
         page.lines.retain(|line| rest.lines.iter().all(|newer| newer.session != line.session));
         page.lines.append(&mut rest.lines);
+        page.earlier.append(&mut rest.earlier);
         page.next = rest.next;
         page.partial |= rest.partial;
     }
@@ -200,8 +239,10 @@ async fn read_part(app: &App, request: &InboxRequest, limit: usize) -> Result<In
     let total = ((!has_closed || request.sla.is_some()) && !request.waiting_for_customer)
         .then(|| found.iter().map(|found| found.open).sum());
     let unread = found.iter().map(|found| found.unread).sum::<Option<u64>>().filter(|_| request.count_unread);
+    let sessions = found.iter().flat_map(|found| &found.earlier);
+    let earlier = sessions.map(|&session| EarlierLine { session, number: None }).collect();
     let (lines, next) = merge(found, limit);
-    Ok(InboxView { lines, next, total, unread, partial })
+    Ok(InboxView { lines, next, total, unread, earlier, partial })
 }
 
 /// Merges the pages of all nodes into one.
@@ -310,7 +351,7 @@ mod tests {
             message_ms: None,
         };
         let lines = times.iter().map(|ms| (place(*ms), line(ms))).collect();
-        PartialInboxPage { shards: Vec::new(), lines, next: next.map(place), open: 0, unread: None }
+        PartialInboxPage { lines, next: next.map(place), ..PartialInboxPage::default() }
     }
 
     fn times((lines, next): (Vec<InboxLine>, Option<Place>)) -> (Vec<u64>, Option<Place>) {

@@ -50,7 +50,7 @@ pub(super) async fn page(app: &App, site: SiteId, query: &TicketsQuery) -> Resul
 
 /// The index has no customers, so this reads and filters the rows of all their sessions.
 async fn of_customer(app: &App, request: &InboxRequest, customer: SessionId) -> Result<InboxView, Problem> {
-    let mut all = PartialInboxPage { shards: Vec::new(), lines: Vec::new(), next: None, open: 0, unread: None };
+    let mut all: PartialInboxPage = PartialInboxPage::default();
     for sessions in all_sessions(app, request.site, customer).await?.chunks(LINES_MAX) {
         let parts = ask_leaders(app, &LinesRequest { site: request.site, sessions: sessions.to_vec() }).await?;
         all.shards = parts.iter().flat_map(|part| &part.shards).copied().collect();
@@ -63,7 +63,7 @@ async fn of_customer(app: &App, request: &InboxRequest, customer: SessionId) -> 
     }
     let partial = is_partial(app, all.shards.iter());
     let (lines, next) = merge(vec![all], request.limit);
-    Ok(InboxView { lines, next, total: None, unread: None, partial })
+    Ok(InboxView { lines, next, total: None, unread: None, earlier: Vec::new(), partial })
 }
 
 fn matches(request: &InboxRequest, line: &InboxLine) -> bool {

@@ -7,7 +7,7 @@ use crate::calls::shards::unreadable;
 use crate::push::replying::{self, Replying};
 use crate::reads::customers::Customer;
 use crate::site::desk::ChannelName;
-use chat::{ApplyError, InboxFilter, InboxOrder, InboxPosition, Rows};
+use chat::{ApplyError, InboxFilter, InboxOrder, InboxPosition, ListedConversation, Rows};
 use cluster::node::ClusterNode;
 use cluster::shard::{Shard, now_ms};
 use node_base::http::problem::Problem;
@@ -17,6 +17,7 @@ use proto::ids::{AgentId, SessionId, ShardId, SiteId, TeamId};
 use proto::log::command::Target;
 use proto::peer::search::Standing;
 use serde::{Deserialize, Serialize};
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::fmt;
@@ -104,9 +105,12 @@ pub struct InboxRequest {
     /// Keeps only the conversations that wait for the customer.
     #[serde(default)]
     pub waiting_for_customer: bool,
-    /// Omits closed conversations that are spam, merged or side conversations.
+    /// Omits closed conversations that are spam, merged or side conversations. An earlier resolved one replaces spam.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub only_resolved: bool,
+    /// Describes the conversation that has the session's last rating, instead of its last conversation.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub shows_rated: bool,
     /// Also counts the unread conversations of the whole list. It ignores `sla`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub count_unread: bool,
@@ -133,6 +137,7 @@ impl InboxRequest {
             sla: None,
             waiting_for_customer: false,
             only_resolved: false,
+            shows_rated: false,
             count_unread: false,
             sort,
             after: None,
@@ -185,6 +190,15 @@ pub struct PartialInboxPage<Line = InboxLine> {
     /// The number of unread conversations in the whole list. `None` unless it was requested and the node can count them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unread: Option<u64>,
+    /// The sessions whose line describes an earlier conversation than their last one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub earlier: Vec<SessionId>,
+}
+
+impl<Line> Default for PartialInboxPage<Line> {
+    fn default() -> Self {
+        Self { shards: Vec::new(), lines: Vec::new(), next: None, open: 0, unread: None, earlier: Vec::new() }
+    }
 }
 
 /// The number of conversations of an agent and a team in one state.
@@ -265,13 +279,27 @@ pub fn local_list(node: &ClusterNode, request: &InboxRequest) -> Result<PartialI
     let (open, closed) = request.filters();
     let unread =
         request.count_unread.then(|| open.as_ref().map_or(Ok(0), |open| count_unread(node, open))).transpose()?;
+    let filter = request.filter(Vec::new());
+    let earlier_sessions = RefCell::new(Vec::new());
     let page = read_list(node, request, &[open, closed], |shard, session| {
         let Some(line) = line(shard, session)? else { return Ok(None) };
-        let is_checked = request.only_resolved && line.state == Standing::Closed;
-        let is_listed = !is_checked || peek(shard, |state, rows| state.counts_as_resolved(rows, session))?;
-        Ok(is_listed.then_some(line))
+        let listed = if request.only_resolved && line.state == Standing::Closed {
+            peek(shard, |state, rows| state.resolved_conversation(rows, session, &filter))?
+        } else if request.shows_rated {
+            peek(shard, |state, rows| state.rated_conversation(rows, session, &filter))?
+        } else {
+            ListedConversation::Last
+        };
+        Ok(match listed {
+            ListedConversation::Last => Some(line),
+            ListedConversation::Earlier(line) => {
+                earlier_sessions.borrow_mut().push(session);
+                Some(*line)
+            }
+            ListedConversation::Omitted => None,
+        })
     })?;
-    Ok(PartialInboxPage { unread, ..page })
+    Ok(PartialInboxPage { unread, earlier: earlier_sessions.into_inner(), ..page })
 }
 
 fn count_unread(node: &ClusterNode, filter: &InboxFilter) -> Result<u64, Problem> {
@@ -312,7 +340,7 @@ fn read_list<Line>(
         Sort::Wait => InboxOrder::Wait,
         Sort::Due => InboxOrder::Due,
     };
-    let mut found = PartialInboxPage { shards: Vec::new(), lines: Vec::new(), next: None, open: 0, unread: None };
+    let mut found = PartialInboxPage::<Line>::default();
     let mut places = Vec::new();
     for shard in node.router.led() {
         let (reader, rows) = shard.detach(|state| state.inbox_reader(request.site));

@@ -80,6 +80,7 @@ pub async fn drilldown(node: &ClusterNode, request: DrilldownRequest) -> Result<
         next: page.next.map(Place),
         open: 0,
         unread: None,
+        earlier: Vec::new(),
     })
 }
 

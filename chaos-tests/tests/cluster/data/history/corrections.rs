@@ -113,3 +113,33 @@ async fn email_imported_without_a_mailbox_is_known_and_a_later_run_connects_it()
     ensure!(json_of(&deliver(&cluster, &bearer, &reply).await?)?["session"] == session);
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn reopened_tickets_keep_the_order_of_their_waits_in_a_resumed_import() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let site = Site::add(&cluster, "shop").await?;
+    add_mailbox(&cluster, &site.admin, json!({ "address": MAILBOX })).await?;
+    let dir = tempfile::tempdir()?;
+    // The second run finds the first tickets stored, and needs two batches.
+    for count in [10_u64, 60] {
+        let mut lines = vec![json!({ "type": "header", "format": 1, "source": "crm" })];
+        for id in (0..count).rev() {
+            lines.push(json!({ "type": "customer", "id": id, "emails": [format!("{id}@home.example")] }));
+            lines
+                .push(json!({ "type": "conversation", "id": id, "customer": id, "channel": "email", "state": "open" }));
+            // Those who have waited longest have also asked again most recently.
+            lines.extend([AT_MS + id, AT_MS + 1_000 - id].map(|at_ms| {
+                json!({ "type": "message", "id": at_ms, "conversation": id, "at_ms": at_ms, "from": "customer",
+                    "text": "Hi" })
+            }));
+        }
+        write_lines(dir.path(), &lines)?;
+        site.succeed(&["import", "--mailbox", "support", "--reopen"], dir.path()).await?;
+        let list = site.get("/v1/inbox?sort=wait&limit=100").await?;
+        let listed = list["lines"].as_array().context("no lines")?;
+        let emails: Vec<&str> = listed.iter().filter_map(|line| line["email"].as_str()).collect();
+        let expected: Vec<String> = (0..count).map(|id| format!("{id}@home.example")).collect();
+        ensure!(emails == expected, "{emails:?}");
+    }
+    Ok(())
+}
