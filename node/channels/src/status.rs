@@ -69,6 +69,7 @@ pub struct ChannelLeftOut {
 }
 
 /// The status items of all of a site's accounts.
+#[derive(Default)]
 pub struct Statuses(Vec<Item>);
 
 impl Statuses {

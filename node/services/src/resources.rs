@@ -112,8 +112,16 @@ pub async fn put<T: Serialize>(
 
 /// Reports a change of what a team shares to the audit log. An agent's own entries are private.
 fn record_change<T: Serialize>(kind: ItemKind, name: &str, stored: &[Item], value: Option<&T>) {
-    let is_logged =
-        matches!(kind, ItemKind::Canned | ItemKind::Macro | ItemKind::Blocked | ItemKind::Trigger | ItemKind::Label);
+    let is_logged = matches!(
+        kind,
+        ItemKind::Canned
+            | ItemKind::Macro
+            | ItemKind::Blocked
+            | ItemKind::Trigger
+            | ItemKind::Label
+            | ItemKind::View
+            | ItemKind::Attribute
+    );
     if is_logged && chat::resource_owner(kind, name).is_none() {
         let before = stored.iter().find(|item| item.name == name);
         changes::record(&before.and_then(|item| serde_json::from_str::<serde_json::Value>(&item.text).ok()), &value);

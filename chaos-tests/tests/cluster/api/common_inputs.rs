@@ -235,3 +235,31 @@ async fn bots_entries_and_connectors_ignore_case_and_keep_omitted_fields() -> an
     ensure!(test["ok"] == false && llm.connections() == 0, "{test}");
     Ok(())
 }
+
+#[tokio::test]
+async fn deleting_a_setting_logs_its_previous_values() -> anyhow::Result<()> {
+    let site = Site::start().await?;
+    let rule = json!({ "trigger": "visitor_message", "actions": [{ "note": "Ask ann@shop.example" }] });
+    let llm = json!({ "url": "https://llm.example/s3cret", "model": "small", "key": "sk-s3cret" });
+    let hook = json!({ "url": "https://crm.example/s3cret", "give_up_s": 60, "on": false });
+    for (path, body, expected) in [
+        ("/v1/automations/idle", rule, r#""actions.1.note":["Ask ***",null]"#),
+        ("/v1/bots/shop", json!({ "idle_s": 120 }), r#""idle_s":[120,null]"#),
+        ("/v1/connectors/main", llm, r#""model":["small",null]"#),
+        ("/v1/knowledge/wrap", json!({ "answer": "s3cret" }), r#""answer":[]"#),
+        ("/v1/teams/t1", json!({ "name": "Sales", "accept_s": 30 }), r#""accept_s":[30,null]"#),
+        ("/v1/webhooks/crm", hook, r#""give_up_s":[60,null]"#),
+    ] {
+        site.as_owner("PUT", path, body).await?;
+        site.as_owner("DELETE", path, Value::Null).await?;
+        let find_target = async || {
+            let log = site.as_owner("GET", "/v1/audit?limit=200", Value::Null).await.ok()?;
+            let deletions = log["entries"].as_array()?.iter().filter(|entry| entry["method"] == "DELETE");
+            let mut targets = deletions.filter_map(|entry| entry["target"].as_str());
+            targets.find(|target| target.starts_with(&format!("{path} "))).map(str::to_owned)
+        };
+        let target = harness::wait::until("the values are logged", Duration::from_secs(30), find_target).await?;
+        ensure!(target.contains(expected) && !target.contains("s3cret"), "{target}");
+    }
+    Ok(())
+}

@@ -243,7 +243,8 @@ async fn removed_team_keeps_its_row(day: &Day) -> anyhow::Result<()> {
     let report = day.get("/v1/reports/summary?team=t7").await?;
     ensure!(report["rows"][0]["name"] == "Returns", "{report}");
     let log = day.get("/v1/audit?limit=200").await?;
-    let is_deletion = |entry: &Value| entry["target"] == r#"/v1/teams/t7 {"name":["Returns",null]}"#;
+    let start = r#"/v1/teams/t7 {"name":["Returns",null],"#;
+    let is_deletion = |entry: &Value| entry["target"].as_str().is_some_and(|target| target.starts_with(start));
     ensure!(log["entries"].as_array().context("no entries")?.iter().any(is_deletion), "{log}");
     day.mail.call_ok("PUT", "/v1/teams/t7", Some(json!({ "name": "Refunds" }))).await?;
     let recreated = teams().await?;

@@ -20,7 +20,7 @@ use proto::model::ticket::{PRIORITY, Priority, SPAM, STATUS, TicketChange, UNDEL
 /// The device name on the events that record a change of a ticket field.
 pub(in crate::session) const DEVICE: &str = "ticket";
 /// The attribute in which the email channel stores the subject.
-const SUBJECT: &str = "subject";
+pub(super) const SUBJECT: &str = "subject";
 
 /// The ticket fields and the subject of a session's open or last conversation.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

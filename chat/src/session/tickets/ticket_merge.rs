@@ -7,6 +7,7 @@ use crate::earlier::OldFeature;
 use crate::limits::MERGE_SOURCES_MAX;
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::identity::carried::CarriedTicket;
+use crate::session::tickets::ticket::SUBJECT;
 use crate::session::tickets::ticket_notes::TicketNote;
 use crate::session::tickets::ticket_state::TicketState;
 use crate::session::tickets::turn::Asker;
@@ -17,6 +18,7 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Mail, Party};
 use proto::model::ticket::SPAM;
 use proto::model::ticket_move::TicketMessage;
+use proto::version::Feature;
 
 /// What a source remembers until it reopens.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -67,8 +69,8 @@ impl Shard {
         let totals = session.count_discarded(work);
         let mut ticket = session.hand_over(rows, work, &mut self.timers)?;
         session.stats.keep_totals(totals);
-        // Attributes such as the subject describe the source, and may be another customer's.
-        ticket.attributes.clear();
+        // The subject describes only the source.
+        ticket.attributes.retain(|row| work.has(Feature::EmailDetails) && row.name != SUBJECT);
         if let Some(open) = ticket.open {
             work.mail(Mail::Discarded { site, session: id, conversation: open.number });
         } else {
@@ -90,7 +92,7 @@ impl Shard {
         id: SessionId,
         site: SiteId,
         from: SessionId,
-        ticket: CarriedTicket,
+        mut ticket: CarriedTicket,
     ) -> Result<(), ApplyError> {
         let work = &mut self.work;
         let has_room = |one: &Session| one.merge_sources().len() + ticket.sources.len() < MERGE_SOURCES_MAX;
@@ -102,6 +104,10 @@ impl Shard {
             work.mail(Mail::Ticket { session: from, site, from: id, message });
             return Ok(());
         };
+        // The erasure of another customer would not reach a copy of their attributes here.
+        if session.link.thread().and_then(|thread| thread.participants.first()) != ticket.participants.first() {
+            ticket.attributes.clear();
+        }
         for earlier in ticket.sources.iter().filter(|earlier| earlier.session != id) {
             session.add_source(work, earlier.session, &earlier.people, &ticket.third_parties);
             session.send_ticket_message(work, earlier.session, TicketMessage::NewTarget { earlier: from });

@@ -5,6 +5,7 @@ use crate::email::placement::read_pins;
 use crate::email::{Submission, TicketIntake, change_customer};
 use chat::{Ticket, Turn};
 use proto::ids::VisitorId;
+use proto::model::action::{Act, Whose};
 use proto::model::directory::DirectoryChange;
 use proto::model::thread::EmailAddress;
 use proto::model::ticket::{Priority, TicketChange};
@@ -103,6 +104,31 @@ fn merge_closes_the_source_silently_and_gives_the_target_its_wait_and_priority()
     assert!(desk.is_owed(target) && !desk.is_owed(source));
     assert_eq!((desk.ticket_of(source).merge_target, desk.queued(source)), (Some(target), 0));
     assert_eq!(desk.host.read(|shard, rows| shard.kept_with(rows, source)).unwrap(), Some(target));
+}
+
+#[test]
+fn merge_fills_empty_attributes_only_from_the_same_customer() {
+    let desk = Desk::with_moves();
+    let site = Some(desk.account.site);
+    let set = |session: SessionId, name: &str, value: &str| {
+        let act = Act::Attribute { whose: Whose::Conversation, name: name.to_owned(), value: Some(value.to_owned()) };
+        let from = Party::System;
+        desk.host.apply(Command::Act { session, site, from, device: "d".into(), n: 0, cid: name.into(), act }).unwrap();
+    };
+    let target = desk.receive(email(MIA, 1, "", "My door"));
+    let own = desk.receive(email(MIA, 2, "", "My window"));
+    let other = desk.receive(email(NOA, 3, "", "Her door"));
+    set(target, "color", "red");
+    set(own, "color", "blue");
+    set(own, "order", "A-77");
+    set(other, "street", "Zebra Road");
+    for source in [own, other] {
+        desk.start_merge(source, target, u64::MAX).unwrap();
+    }
+    assert_eq!(desk.ticket_of(target).merge_sources, [own, other]);
+    let attributes = desk.host.read(|shard, rows| shard.session(rows, target)).unwrap().unwrap().attributes;
+    let value = |name: &str| attributes.iter().find(|(_, known, _)| known == name).map(|(_, _, value)| value.as_str());
+    assert_eq!(["order", "color", "street"].map(value), [Some("A-77"), Some("red"), None]);
 }
 
 #[test]

@@ -329,6 +329,8 @@ async fn try_set(
 /// Succeeds even if there is no such account. Its conversations stay.
 async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Result<HttpResponse, Problem> {
     if let Some(account) = find(&app, site, checked_name(&path.name)?).await {
+        // Its status is no setting.
+        changes::record_removal(&view(&app, &account, &Statuses::default()).ok());
         change_connector(&app, MetaCommand::RemoveConnector { key: key_of(site, &account.name) }).await?;
         let prefix = format!("{}/", account.name);
         remove_where(&app, site, ItemKind::ChannelState, |item| item.starts_with(&prefix)).await?;

@@ -12,6 +12,7 @@ use node_helpdesk::bots::{NamePath, batch_work, change_connector, read_file};
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
+use node_services::http::changes;
 use node_services::http::extractors::Answer;
 use node_services::http::json_errors;
 use node_services::http::patch::Patch;
@@ -256,6 +257,7 @@ async fn remove(
     path: Path<NamePath>,
 ) -> Result<HttpResponse, Problem> {
     if let Ok(plugin) = find(&app, &bots, site, &path.name).await {
+        changes::record_removal(&plugin.settings);
         change_connector(&app, MetaCommand::RemoveConnector { key: plugin.key.clone() }).await?;
     }
     Ok(HttpResponse::NoContent().finish())

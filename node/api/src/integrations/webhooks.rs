@@ -10,6 +10,7 @@ use node_base::http::problem::Problem;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope};
+use node_services::http::changes;
 use node_services::http::extractors::Answer;
 use node_services::http::openapi::words;
 use node_services::http::patch::Patch;
@@ -426,7 +427,11 @@ pub(super) async fn apply_to_all_shards(app: &Data<App>, webhook: WebhookId, cha
 async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<WebhookPath>) -> Result<HttpResponse, Problem> {
     // Succeeds even if there is no such webhook. The shards clean up a removed webhook on their own.
     catch_up(&app).await;
-    if let Some(webhook) = read_meta(&app, |state| state.webhook_by_name(site, &path.name).map(|(id, _)| id))? {
+    let found = read_meta(&app, |state| {
+        state.webhook_by_name(site, &path.name).map(|(id, row)| WebhookView::of(state, id, row))
+    })?;
+    if let Some(WebhookView { webhook, rules, .. }) = found {
+        changes::record_removal(&rules);
         propose(&app, MetaCommand::RemoveWebhook { webhook }).await?;
     }
     Ok(HttpResponse::NoContent().finish())

@@ -14,6 +14,7 @@ use node_bots::Bots;
 use node_bots::actions::{StoredAction, check_headers};
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope, Who};
+use node_services::http::changes;
 use node_services::http::extractors::Answer;
 use node_services::http::patch::Patch;
 use node_services::http::route::Route;
@@ -229,7 +230,8 @@ async fn remove(
     path: Path<NamePath>,
 ) -> Result<HttpResponse, Problem> {
     catch_up(&app).await;
-    if let Some(StoredAction { name, .. }) = bots.action(site, checked_name(&path.name)?) {
+    if let Some(StoredAction { name, settings, .. }) = bots.action(site, checked_name(&path.name)?) {
+        changes::record_removal(&settings);
         let key = ConnectorKey { site, kind: ConnectorKind::Action, name };
         change_connector(&app, MetaCommand::RemoveConnector { key }).await?;
     }

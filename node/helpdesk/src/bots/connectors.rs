@@ -13,6 +13,7 @@ use node_bots::llm_calls::{LastError, Llm, Purpose};
 use node_bots::settings::LlmSettings;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
+use node_services::http::changes;
 use node_services::http::extractors::Answer;
 use node_services::http::patch::Patch;
 use node_services::http::route::Route;
@@ -194,7 +195,8 @@ async fn remove(
     Tenant(site): Tenant,
     path: Path<NamePath>,
 ) -> Result<HttpResponse, Problem> {
-    if let Some(Llm { name, .. }) = find(&app, &bots, site, checked_name(&path.name)?).await {
+    if let Some(Llm { name, settings, .. }) = find(&app, &bots, site, checked_name(&path.name)?).await {
+        changes::record_removal(&settings);
         write_many(&app, site, ItemKind::TokenCount, vec![(name.clone(), None)]).await?;
         clear_last_error(&app, site, &name).await?;
         change_connector(

@@ -16,6 +16,7 @@ use node_bots::Bots;
 use node_bots::entry_writes::to_items;
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope};
+use node_services::http::changes;
 use node_services::http::extractors::Answer;
 use node_services::http::patch::Patch;
 use node_services::http::route::Route;
@@ -300,7 +301,10 @@ async fn remove(
     Tenant(site): Tenant,
     path: Path<NamePath>,
 ) -> Result<HttpResponse, Problem> {
-    let name = stored_name(&*current_base(&app, &bots, site).await?, &path.name)?;
+    let base = current_base(&app, &bots, site).await?;
+    let name = stored_name(&base, &path.name)?;
+    changes::record_removal(&base.entries.get(&name));
+    drop(base);
     store(&app, &bots, site, vec![(name, None)]).await?;
     Ok(HttpResponse::NoContent().finish())
 }

@@ -12,6 +12,7 @@ use node_bots::settings::{Bot, BotSettings, StoredBot};
 use node_bots::{Bots, ModelStatus, model_chunks};
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope};
+use node_services::http::changes;
 use node_services::http::extractors::Answer;
 use node_services::http::patch::Patch;
 use node_services::http::route::Route;
@@ -210,6 +211,7 @@ async fn remove(
     path: Path<NamePath>,
 ) -> Result<HttpResponse, Problem> {
     if let Ok(bot) = find(&app, &bots, site, checked_name(&path.name)?).await {
+        changes::record_removal(&bot.stored.settings);
         let key = ConnectorKey { site, kind: ConnectorKind::Bot, name: bot.name.clone() };
         change_connector(&app, MetaCommand::RemoveConnector { key }).await?;
         remove_unused_models(&app, &bots, site).await?;

@@ -14,6 +14,7 @@ use node_bots::entry_writes::to_items;
 use node_bots::sources::{Crawl, Read, Source, SourceRun, SourceSettings, StoredRun, deletions};
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
+use node_services::http::changes;
 use node_services::http::extractors::Answer;
 use node_services::http::patch::Patch;
 use node_services::http::route::Route;
@@ -236,7 +237,9 @@ async fn preview(mut crawl: Crawl, discovers: bool) -> SourcePreview {
 
 /// Succeeds even if there is no such source. Its entries stay.
 async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Result<HttpResponse, Problem> {
-    let name = find(&app, site, &path.name).await?.map_or_else(|| path.name.clone(), |(name, _)| name);
+    let found = find(&app, site, &path.name).await?;
+    changes::record_removal(&found.as_ref().map(|(_, source)| &source.settings));
+    let name = found.map_or_else(|| path.name.clone(), |(name, _)| name);
     let key = ConnectorKey { site, kind: ConnectorKind::Source, name: name.clone() };
     change_connector(&app, MetaCommand::RemoveConnector { key }).await?;
     for kind in [ItemKind::SourceRun, ItemKind::SourcePage] {

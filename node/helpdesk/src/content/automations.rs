@@ -14,6 +14,7 @@ use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
 use node_services::automation::preview::{PartialPreview, RulePreviewRequest};
 use node_services::automation::settings::{AutomationAction, AutomationSettings, StoredAutomation};
+use node_services::http::changes;
 use node_services::http::extractors::Answer;
 use node_services::http::patch::Patch;
 use node_services::http::route::Route;
@@ -119,6 +120,9 @@ fn texts(settings: &AutomationSettings) -> Vec<&str> {
 /// Succeeds even if there is no such rule.
 async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<AutomationPath>) -> Result<HttpResponse, Problem> {
     let name = resources::checked_title(&path.name)?.to_owned();
+    if let Some((_, rule)) = stored(&app, site).await?.into_iter().find(|(known, _)| is_same(known, &name)) {
+        changes::record_removal(&rule.settings);
+    }
     resources::put::<StoredAutomation>(&app, site, ItemKind::Rule, name, None).await?;
     Ok(HttpResponse::NoContent().finish())
 }

@@ -15,6 +15,7 @@ use node_bots::experiments::{self, Experiment, ExperimentSettings};
 use node_services::app::App;
 use node_services::appearance::Appearance;
 use node_services::auth::access::{Access, Scope};
+use node_services::http::changes;
 use node_services::http::extractors::Answer;
 use node_services::http::patch::Patch;
 use node_services::http::query::QueryTime;
@@ -148,7 +149,8 @@ async fn try_set(
 
 /// Succeeds even if there is no such experiment.
 async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Result<HttpResponse, Problem> {
-    if let Some(Experiment { name, .. }) = find(&app, site, &path.name).await {
+    if let Some(Experiment { name, settings, .. }) = find(&app, site, &path.name).await {
+        changes::record_removal(&settings);
         let key = ConnectorKey { site, kind: ConnectorKind::Experiment, name };
         change_connector(&app, MetaCommand::RemoveConnector { key }).await?;
     }

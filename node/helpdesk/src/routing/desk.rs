@@ -30,7 +30,6 @@ use proto::model::resources::ItemKind;
 use proto::peer::{Refused, ShardCall, ShardReply};
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 use std::collections::BTreeMap;
 use utoipa::{IntoParams, ToSchema};
 
@@ -299,7 +298,7 @@ async fn try_set_team(app: &App, site: SiteId, path: &TeamPath, patch: &Patch<Te
 async fn remove_team(app: Data<App>, Tenant(site): Tenant, path: Path<TeamPath>) -> Result<HttpResponse, Problem> {
     let team = team_of(&app, site, &path.team).await?;
     if let Some(view) = desk_of(&app, site).await?.teams.into_iter().find(|view| view.team == team) {
-        changes::record(&json!({ "name": view.rules.name }), &());
+        changes::record_removal(&view.rules);
         Box::pin(keep_name(&app, site, team, &view.rules.name)).await?;
     }
     set(&app, site, Command::PutTeam { site, team, rules: None }, invalid_team_field(team, None)).await?;

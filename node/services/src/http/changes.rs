@@ -77,6 +77,11 @@ pub fn record(before: &impl Serialize, after: &impl Serialize) {
     let _ = CURRENT.try_with(|changes| changes.borrow_mut().compare("", &json!(before), &json!(after)));
 }
 
+/// Records the values of something that is deleted. Pass it in the form that its `Patch` changes.
+pub fn record_removal(before: &impl Serialize) {
+    record(before, &());
+}
+
 /// Records that a field was set, without its values.
 pub fn record_without_values(field: &str) {
     let _ = CURRENT.try_with(|changes| changes.borrow_mut().fields.insert(field.to_owned(), json!([])));
