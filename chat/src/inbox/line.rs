@@ -403,6 +403,10 @@ impl LastMessage {
     /// Takes the next older event. Agents have read up to the seq `agent_read`.
     fn add(&mut self, event: &Event, agent_read: u64) {
         self.is_counting &= event.seq > agent_read && self.unread < INBOX_UNREAD_MAX;
+        // A recalled reply has answered nothing.
+        if matches!(event.body.message_author(), Some(Party::Agent(_))) && !crate::archive::is_message(&event.body) {
+            return;
+        }
         let (from, text): (Party, &str) = match &event.body {
             EventBody::Message { from, text, attachments, .. } if text.is_empty() => {
                 (*from, attachments.first().map_or("", |file| file.name.as_str()))

@@ -331,6 +331,9 @@ impl Session {
             Act::Recall { seq } => {
                 self.dequeue(id, work, timers, seq);
                 self.withdraw_answer(work, timers, seq, None);
+                if matches!(party, Party::Agent(_)) {
+                    self.withdraw_chat_answer(rows, work, seq)?;
+                }
                 return self.recall(rows, id, seq, work.version);
             }
             Act::Snooze { until_ms, .. } => {

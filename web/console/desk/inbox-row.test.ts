@@ -55,6 +55,18 @@ it('a closed conversation has no waiting time', () => {
   expect(rowFromConversation(view, events)).toMatchObject({ waitingSince: null, unread: 0, state: 'closed' })
 })
 
+it('a chat waits again once all its replies are recalled', () => {
+  const { view, events } = sessionOf(
+    { kind: 'message', from: visitor, text: 'My tent leaks' },
+    { kind: 'message', from: fern, text: 'Wrong window' },
+    { kind: 'message', from: fern, text: 'Sorry' },
+    { kind: 'recalled', from: fern, of: 3 },
+    { kind: 'recalled', from: fern, of: 2 },
+  )
+  expect(rowFromConversation(view, events.slice(0, 4))).toMatchObject({ waitingSince: null, text: 'Wrong window' })
+  expect(rowFromConversation(view, events)).toMatchObject({ waitingSince: 1000, text: 'My tent leaks', unread: 1 })
+})
+
 it('a ticket waits again after an undo, and the server decides since when', () => {
   const { view, events } = sessionOf(
     { kind: 'message', from: visitor, text: 'My tent leaks' },

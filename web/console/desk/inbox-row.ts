@@ -70,8 +70,9 @@ export function rowFromConversation(
   let beforeClose = { at: 0, waitingSince: waitingSince as number | null }
   let unread = 0
   const edits = new Map<number, string>()
-  // An email that was undone has answered nobody.
-  const undone = new Set(isTicket(view) ? events.filter(({ kind }) => kind === 'recalled').map(({ of }) => of) : [])
+  // A recalled reply has answered nobody. A visitor who recalls a chat message still waits.
+  const recalls = events.filter(({ kind, from }) => kind === 'recalled' && (from?.kind === 'agent' || isTicket(view)))
+  const undone = new Set(recalls.map(({ of }) => of))
   for (const event of events.map(withRefusedReply)) {
     if (event.kind === 'edited') edits.set(event.of ?? 0, event.text ?? '')
     if (event.kind === 'recalled') edits.set(event.of ?? 0, '')

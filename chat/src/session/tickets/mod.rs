@@ -8,6 +8,7 @@ pub(super) mod new_customer;
 pub(super) mod ownership;
 pub(crate) mod past_conversations;
 pub(crate) mod preconditions;
+mod recalled_answer;
 pub(crate) mod snooze;
 pub(crate) mod ticket;
 pub(super) mod ticket_erasure;

@@ -4,6 +4,7 @@
 //! its visitor is there.
 
 use crate::apply::{Shard, Work};
+use crate::archive::is_message;
 use crate::earlier::OldFeature;
 use crate::limits::PRECONDITION_SCAN_MAX;
 use crate::outcome::{ApplyError, Reply};
@@ -50,14 +51,15 @@ impl Session {
         self.send_load(work, load);
     }
 
-    /// Whether the agent has sent no message from the event `first_seq` on. False if that is too far back to check.
+    /// Whether the agent has sent no message from the event `first_seq` on, or has recalled them all. False if that is
+    /// too far back to check.
     fn lacks_message_from(&self, rows: &dyn Rows, agent: AgentId, first_seq: u64) -> Result<bool, ApplyError> {
         let head = self.log.head();
         if first_seq <= self.log.archived.last() || head.saturating_sub(first_seq) > PRECONDITION_SCAN_MAX {
             return Ok(false);
         }
         for seq in first_seq..=head {
-            let event = self.log.find(rows, self.id, seq)?;
+            let event = self.log.find(rows, self.id, seq)?.filter(|event| is_message(&event.body));
             if event.is_some_and(|event| event.body.message_author() == Some(Party::Agent(agent))) {
                 return Ok(false);
             }
