@@ -120,7 +120,7 @@ impl Shard {
         resolved.map_or(Ok(ListedConversation::Omitted), |past| self.earlier_conversation(rows, past))
     }
 
-    /// Selects the conversation that has the session's last rating. An earlier one must match the filter too.
+    /// Selects the conversation that has the session's last rating, if it matches the filter.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn rated_conversation(
@@ -129,15 +129,23 @@ impl Shard {
         id: SessionId,
         filter: &InboxFilter,
     ) -> Result<ListedConversation, ApplyError> {
-        let earlier = |session: &Session| {
-            session.rating.map(|rating| rating.conversation).filter(|rated| *rated < session.conversations)
+        let read = |session: &Session| {
+            let earlier =
+                session.rating.map(|rating| rating.conversation).filter(|rated| *rated < session.conversations);
+            (earlier, filter.matches_row(&session.current_row()))
         };
-        let Some(rated) = self.with_session(rows, id, earlier)?.flatten() else { return Ok(ListedConversation::Last) };
-        match self.past_conversations_of(rows, id)?.get(&rated) {
-            Some(past) if past.matches(filter) => self.earlier_conversation(rows, past),
-            Some(_) => Ok(ListedConversation::Omitted),
-            // It has expired, or was followed by another conversation before version 7.
-            None => Ok(ListedConversation::Last),
+        let Some((earlier, last_matches)) = self.with_session(rows, id, read)? else {
+            return Ok(ListedConversation::Omitted);
+        };
+        let past = match earlier {
+            Some(rated) => self.past_conversations_of(rows, id)?.remove(&rated),
+            None => None,
+        };
+        // An earlier conversation has no summary if it has expired, or was followed by another one before version 7.
+        match past {
+            Some(past) if past.matches(filter) => self.earlier_conversation(rows, &past),
+            None if last_matches => Ok(ListedConversation::Last),
+            _ => Ok(ListedConversation::Omitted),
         }
     }
 

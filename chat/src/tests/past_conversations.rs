@@ -255,6 +255,12 @@ fn lists_show_the_resolved_or_rated_conversation_before_spam() {
         assert_eq!((line.conversation, line.text.as_str(), line.agent), (1, "good day", Some(AgentId(ANN))));
         assert_eq!((line.score, line.comment.as_deref()), (Some(1), Some("comment 1")));
 
+        let shows_rating_of = |agent: AgentId| {
+            let filter = InboxFilter { agent: Some(agent), ..all.clone() };
+            world.shard.rated_conversation(&world.rows, session(1), &filter).unwrap() != ListedConversation::Omitted
+        };
+        assert_eq!([AgentId(ANN), AgentId(ANN + 1)].map(shows_rating_of), [true, false]);
+
         let today = InboxFilter { from_ms: Some(n * DAY_MS), ..all.clone() };
         let resolved_today = world.shard.resolved_conversation(&world.rows, session(1), &today).unwrap();
         assert_eq!(resolved_today, ListedConversation::Omitted);

@@ -24,9 +24,3 @@ test('the profile loads when the timeline is refused', async () => {
   }
   expect(await fetchPerson({ get }, 'a')).toEqual({ profile: { erasing: false }, timeline: undefined })
 })
-
-test('a session that is on two pages is listed once', async () => {
-  const tickets = () => ({ tickets: [], partial: false })
-  const first = await load(tickets)
-  expect((await load(tickets, first)).sessions).toHaveLength(1)
-})

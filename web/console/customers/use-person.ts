@@ -27,9 +27,7 @@ export async function fetchTimeline(api: Pick<SiteApi, 'get'>, session: string, 
   const found = ids ? await api.get<SiteResponse<'Tickets'>>(`tickets?sessions=${ids}`).catch(() => null) : null
   const page = sessions.map(each => ({ ...each, ticket: found?.tickets.find(one => one.session === each.session) }))
   const isPartial = (earlier?.isPartial ?? false) || (ids !== '' && (!found || found.partial))
-  // A session that became active meanwhile can be on two pages.
-  const bySession = new Map([...(earlier?.sessions ?? []), ...page].map(each => [each.session, each]))
-  return { sessions: [...bySession.values()], next, isPartial }
+  return { sessions: [...(earlier?.sessions ?? []), ...page], next, isPartial }
 }
 
 /** The profile does not depend on the timeline, which is refused for a customer with too many sessions. */

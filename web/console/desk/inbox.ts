@@ -96,9 +96,9 @@ export class Inbox {
   #mayListEarlier(row: InboxRow): boolean {
     const known = this.get(row.session)
     const { state, rating_min, rating_max } = this.filters
-    const isRatings = !state && Boolean(rating_min ?? rating_max)
+    if (state || !(rating_min ?? rating_max)) return Boolean(known?.earlier) && matchesFilters(this.filters, row)
     const hasReturned = (row.conversation ?? 1) > 1 && row.conversation !== known?.conversation
-    return (Boolean(known?.earlier) || (isRatings && hasReturned)) && matchesFilters(this.filters, row)
+    return row.score !== null && (hasReturned || Boolean(known?.earlier))
   }
 
   /** Removes a session that no longer belongs in this list. */

@@ -127,7 +127,7 @@ async fn customers_sessions_are_linked_blocked_exported_and_erased_together() ->
     let all = shop.get("/v1/customers").await?;
     ensure!(count(&all, "customers") == 1 && all["customers"][0]["name"] == "Dee Park", "{all}");
     ensure!(shop.get(&format!("{path}/timeline")).await?["sessions"][0]["session"] == json!(visitor.session));
-    let cursor = format!("{0}-{1}-{0}", u64::from(u32::MAX) * 1_000, visitor.session);
+    let cursor = format!("{}-{}-1", u64::from(u32::MAX) * 1_000, visitor.session);
     let later = shop.get(&format!("{path}/timeline?after={cursor}")).await?;
     ensure!(later["sessions"][0]["session"] == json!(visitor.session), "{later}");
     let (mut page, mut found) = (shop.get("/v1/customers?q=home.example&limit=1").await?, 0);

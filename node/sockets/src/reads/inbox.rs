@@ -158,6 +158,16 @@ impl InboxRequest {
         (filter(open), filter(closed))
     }
 
+    /// The index has only each session's last conversation, whose agent, team and labels can differ from those of the
+    /// rated one. So those filters are applied afterwards, to the largest possible page.
+    fn for_index(&self) -> InboxRequest {
+        if self.shows_rated && (self.agent.is_some() || self.team.is_some() || self.label.is_some()) {
+            InboxRequest { agent: None, team: None, label: None, limit: LINES_MAX, ..self.clone() }
+        } else {
+            self.clone()
+        }
+    }
+
     fn filter(&self, standings: Vec<Standing>) -> InboxFilter {
         InboxFilter {
             site: self.site,
@@ -276,12 +286,13 @@ pub(super) fn peek<T>(
 /// # Errors
 /// Rows cannot be read.
 pub fn local_list(node: &ClusterNode, request: &InboxRequest) -> Result<PartialInboxPage, Problem> {
-    let (open, closed) = request.filters();
+    let (open, _) = request.filters();
     let unread =
         request.count_unread.then(|| open.as_ref().map_or(Ok(0), |open| count_unread(node, open))).transpose()?;
     let filter = request.filter(Vec::new());
     let earlier_sessions = RefCell::new(Vec::new());
-    let page = read_list(node, request, &[open, closed], |shard, session| {
+    let scanned = request.for_index();
+    let page = read_list(node, &scanned, &<[_; 2]>::from(scanned.filters()), |shard, session| {
         let Some(line) = line(shard, session)? else { return Ok(None) };
         let listed = if request.only_resolved && line.state == Standing::Closed {
             peek(shard, |state, rows| state.resolved_conversation(rows, session, &filter))?

@@ -1,11 +1,12 @@
 //! The route that lists a customer's sessions by their last activity.
-//! Invariant: a page depends only on its cursor and the sessions, so any node can return it. A session that becomes
-//! active during a listing moves to the listing's end, where the cursor has yet to pass.
+//! Invariant: a node sorts the sessions once for all pages of a listing. It keeps only their IDs and times, so each
+//! page shows their current state.
 
 use super::person::{coverage, members_of};
 use super::view;
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path, Query};
+use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
@@ -14,16 +15,21 @@ use node_services::http::route::Route;
 use node_sockets::calls::sessions::{SessionPath, SessionState, parse_session_id};
 use node_sockets::reads::customers::Customer;
 use node_sockets::site::desk::ChannelName;
+use parking_lot::Mutex;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::AgentRole;
 use proto::model::directory::Tree;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
 use utoipa::{IntoParams, ToSchema};
 
 const LIMIT_DEFAULT: usize = 50;
 const LIMIT_MAX: usize = 200;
+/// How many listings a node keeps the order of, and how many positions of 32 bytes beside the newest listing's.
+const ORDERS_MAX: usize = 64;
+const POSITIONS_MAX: usize = 640_000;
 /// How many sessions are read at once while a listing is sorted.
 const SESSIONS_PER_READ: usize = 1_000;
 
@@ -31,6 +37,8 @@ pub fn routes() -> Vec<Route<Access>> {
     let read = Access::new(AgentRole::Viewer, Scope::ReadConversations);
     vec![Route::get("/v1/customers/{session}/timeline", read, "customers timeline", "List a customer's sessions", list)]
 }
+
+static ORDERS: Orders = Orders::new();
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -76,12 +84,14 @@ async fn list(
         return Err(Problem::bad_request("limit must be 1 to 200"));
     }
     let invalid = || Problem::bad_request("after: must be the `next` value of a timeline");
-    let after = query.after.as_deref().map(|text| parse_cursor(text).ok_or_else(invalid)).transpose()?;
+    let (after, began_ms) =
+        query.after.as_deref().map(|text| parse_cursor(text).ok_or_else(invalid)).transpose()?.unzip();
+    let began_ms = began_ms.unwrap_or_else(now_ms);
     let (_, tree) = view::root(&app, site, parse_session_id(&path.session)?).await?;
-    let all = Box::pin(positions(&app, site, &tree)).await?;
-    let (page, next) = page_after(all, after, limit);
+    let listing = Listing { site, began_ms, members: members_of(&tree) };
+    let (page, last) = ORDERS.page(listing, after, limit, Box::pin(positions(&app, site, &tree))).await?;
     let sessions = entries(&app, site, page).await?;
-    let next = next.map(|Cursor { at_ms, session, newest_ms }| format!("{at_ms}-{session}-{newest_ms}"));
+    let next = last.map(|(at_ms, session, _)| format!("{at_ms}-{session}-{began_ms}"));
     Ok(Json(CustomerTimeline { sessions, next }))
 }
 
@@ -112,10 +122,11 @@ async fn entries(app: &App, site: SiteId, page: Vec<Position>) -> Result<Vec<Tim
     Ok(view::read_all(app, site, sessions).await?.into_iter().map(|(one, _)| entry(one)).collect())
 }
 
-fn parse_cursor(text: &str) -> Option<Cursor> {
+/// Returns the last position of the previous page, and the time of the first page.
+fn parse_cursor(text: &str) -> Option<(Position, u64)> {
     let (at_ms, rest) = text.split_once('-')?;
-    let (session, newest_ms) = rest.split_once('-')?;
-    Some(Cursor { at_ms: at_ms.parse().ok()?, session: session.parse().ok()?, newest_ms: newest_ms.parse().ok()? })
+    let (session, began_ms) = rest.split_once('-')?;
+    Some(((at_ms.parse().ok()?, session.parse().ok()?, false), began_ms.parse().ok()?))
 }
 
 /// The sessions that have the customer's data and conversations. Only their own shards know when they were last active.
@@ -133,84 +144,96 @@ async fn positions(app: &App, site: SiteId, tree: &Tree) -> Result<Vec<Position>
 /// A session with the time of its last activity, and whether it is someone else's.
 type Position = (u64, SessionId, bool);
 
-/// The last session of a page.
-#[derive(Clone, Copy)]
-struct Cursor {
-    at_ms: u64,
-    session: SessionId,
-    /// The customer's last activity when the first page was read.
-    newest_ms: u64,
+/// One pass through the pages of a timeline. A changed link starts a new one.
+#[derive(PartialEq)]
+struct Listing {
+    site: SiteId,
+    began_ms: u64,
+    members: Vec<SessionId>,
 }
 
-/// The order of a listing. Activity only ever moves a session towards the end.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Rank {
-    Unchanged(Reverse<(u64, SessionId)>),
-    ActiveSinceFirstPage(u64, SessionId),
-}
+/// The sorted sessions of the listings that have more pages, oldest listing first.
+struct Orders(Mutex<VecDeque<(Listing, Arc<[Position]>)>>);
 
-impl Rank {
-    fn of(at_ms: u64, session: SessionId, newest_ms: u64) -> Rank {
-        if at_ms > newest_ms {
-            Rank::ActiveSinceFirstPage(at_ms, session)
-        } else {
-            Rank::Unchanged(Reverse((at_ms, session)))
+impl Orders {
+    const fn new() -> Orders {
+        Orders(Mutex::new(VecDeque::new()))
+    }
+
+    /// Returns the sessions of a page, and its last position if more follow. `read` runs only if the order is unknown.
+    async fn page(
+        &self,
+        listing: Listing,
+        after: Option<Position>,
+        limit: usize,
+        read: impl Future<Output = Result<Vec<Position>, Problem>>,
+    ) -> Result<(Vec<Position>, Option<Position>), Problem> {
+        let order = match after.and_then(|_| self.take(&listing)) {
+            Some(order) => order,
+            None => {
+                let mut all = read.await?;
+                all.sort_unstable_by_key(|position| Reverse(*position));
+                Arc::from(all)
+            }
+        };
+        let rest = &order[after.map_or(0, |after| order.partition_point(|position| *position >= after))..];
+        let page = rest.iter().take(limit).copied().collect();
+        let last = (rest.len() > limit).then(|| rest[limit - 1]);
+        if last.is_some() {
+            let mut orders = self.0.lock();
+            while orders.len() >= ORDERS_MAX || orders.iter().map(|(_, one)| one.len()).sum::<usize>() > POSITIONS_MAX {
+                orders.pop_front();
+            }
+            orders.push_back((listing, order));
         }
+        Ok((page, last))
     }
-}
 
-/// Returns the sessions of a page, and a cursor if more follow.
-fn page_after(mut all: Vec<Position>, after: Option<Cursor>, limit: usize) -> (Vec<Position>, Option<Cursor>) {
-    let newest_ms = match after {
-        Some(cursor) => cursor.newest_ms,
-        None => all.iter().map(|position| position.0).max().unwrap_or(0),
-    };
-    if let Some(cursor) = after {
-        let passed = Rank::of(cursor.at_ms, cursor.session, newest_ms);
-        all.retain(|&(at_ms, session, _)| Rank::of(at_ms, session, newest_ms) > passed);
+    fn take(&self, listing: &Listing) -> Option<Arc<[Position]>> {
+        let mut orders = self.0.lock();
+        let at = orders.iter().rposition(|(known, _)| known == listing)?;
+        orders.remove(at).map(|(_, order)| order)
     }
-    all.sort_unstable_by_key(|&(at_ms, session, _)| Rank::of(at_ms, session, newest_ms));
-    let has_more = all.len() > limit;
-    all.truncate(limit);
-    let next = all.last().filter(|_| has_more).map(|&(at_ms, session, _)| Cursor { at_ms, session, newest_ms });
-    (all, next)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::cell::Cell;
 
-    /// Lists five sessions, two on each page. After each page, the next sessions of `active` get a message.
-    fn listed(active: &[&[u8]]) -> Vec<u128> {
-        let mut all: Vec<Position> =
-            (0..5_u8).map(|number| (u64::from(number / 2), SessionId(u128::from(number)), false)).collect();
-        let mut active = active.iter().copied();
-        let mut found = Vec::new();
-        let mut after = None;
-        let mut now_ms = 100;
-        loop {
-            let (page, next) = page_after(all.clone(), after, 2);
-            found.extend(page.into_iter().map(|(_, session, _)| session.0));
-            if next.is_none() {
-                return found;
-            }
-            after = next;
-            for &number in active.next().unwrap_or_default() {
-                now_ms += 1;
-                all[usize::from(number)].0 = now_ms;
+    fn listing(site: u32, began_ms: u64, member: u128) -> Listing {
+        Listing { site: SiteId(site), began_ms, members: vec![SessionId(member)] }
+    }
+
+    async fn read(reads: &Cell<usize>) -> Result<Vec<Position>, Problem> {
+        reads.set(reads.get() + 1);
+        Ok((0..1_000_u64).map(|number| (number / 3, SessionId(u128::from(number)), number % 2 == 0)).collect())
+    }
+
+    #[tokio::test]
+    async fn each_node_reads_the_sessions_once_for_all_pages() {
+        let (nodes, reads) = ([Orders::new(), Orders::new()], Cell::new(0));
+        let (mut all, mut after) = (Vec::new(), None);
+        for node in nodes.iter().cycle() {
+            let (page, last) = node.page(listing(1, 1, 1), after, 10, read(&reads)).await.unwrap();
+            all.extend(page.into_iter().map(|(_, session, _)| session));
+            // A cursor has no flag.
+            after = last.map(|(at_ms, session, _)| (at_ms, session, false));
+            if after.is_none() {
+                break;
             }
         }
+        assert_eq!(all, (0..1_000).rev().map(SessionId).collect::<Vec<_>>());
+        assert_eq!(reads.get(), nodes.len());
     }
 
-    #[test]
-    fn pages_list_each_unchanged_session_once_newest_first() {
-        assert_eq!(listed(&[]), [4, 3, 2, 1, 0]);
-    }
-
-    #[test]
-    fn a_session_that_changes_between_pages_is_not_skipped() {
-        assert_eq!(listed(&[&[1]]), [4, 3, 2, 0, 1]);
-        assert_eq!(listed(&[&[0, 1, 2], &[2]]), [4, 3, 0, 1, 2]);
-        assert_eq!(listed(&[&[4]]), [4, 3, 2, 1, 0, 4]);
+    #[tokio::test]
+    async fn cached_sort_orders_are_separate_per_listing_and_limited_in_number() {
+        let (orders, reads, after) = (Orders::new(), Cell::new(0), Some((300, SessionId(900), false)));
+        let others = (2..100).map(|began_ms| listing(1, began_ms, 1));
+        for one in [listing(1, 1, 1), listing(2, 1, 1), listing(1, 1, 2)].into_iter().chain(others) {
+            orders.page(one, after, 10, read(&reads)).await.unwrap();
+        }
+        assert_eq!((reads.get(), orders.0.lock().len()), (101, ORDERS_MAX));
     }
 }
