@@ -11,7 +11,7 @@ import { settingsBySection } from '../settings-index.ts'
 import { states } from './states.ts'
 
 // Two of the tests open every screen, which takes minutes on a busy machine.
-vi.setConfig({ testTimeout: 480_000 })
+vi.setConfig({ testTimeout: 900_000 })
 
 let screens: Screens
 beforeAll(async () => {

@@ -141,6 +141,29 @@ async fn lists_match_on_every_node_and_are_pushed_across_a_failover() -> anyhow:
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rating_stays_listed_under_its_agent_when_the_visitor_returns() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (ann, token) = add_account(&cluster, SITE, "ann", "supervisor").await?;
+    let (_, console) = Person::agent(&cluster, "ann", PASSWORD, 0).await?;
+    let (new, visitor) = Person::visitor(&cluster, 0).await?;
+    let session = new.session;
+    visitor.client.send(session, "Where is my parcel?").await?;
+    console.wait("ann is assigned", |received| received.assignee(session).filter(|agent| *agent == ann)).await?;
+    console.client.send(session, "It arrives today.").await?;
+    console.client.close(session).await?;
+    visitor.client.act(session, Act::Rate { conversation: 1, score: 5, comment: String::new() }).await?;
+    console.client.seat(proto::client::SeatState::Busy).await?;
+    visitor.client.send(session, "Can I return it?").await?;
+
+    let rated = call_ok(&cluster, &token, "GET", &format!("/v1/inbox?rating_min=1&agent={ann}"), None).await?;
+    ensure!(rated["lines"][0]["conversation"] == 1 && rated["lines"][0]["text"] == "It arrives today.", "{rated}");
+    ensure!(rated["earlier"] == json!([{ "session": session, "number": 1 }]), "{rated}");
+    let other = call_ok(&cluster, &token, "GET", "/v1/inbox?rating_min=1&agent=a999", None).await?;
+    ensure!(other["lines"] == json!([]), "{other}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn polls_get_compact_responses_and_uncached_reads_are_fresh() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (_, token) = add_account(&cluster, SITE, "ada", "admin").await?;
