@@ -1,1 +1,0 @@
-import{t as e}from"./code-C03tPwta.js";import{t}from"./sheet-9k5vXUVo.js";import{at as n,q as r}from"./admin-BZ_-FtWv.js";function i({title:i,description:a,secret:o,onClose:s}){let c=r();return n(t,{title:c(i),onClose:s,children:[n(`p`,{children:c(a)}),n(e,{text:o,label:c(i)}),n(`p`,{class:`hint`,children:c(`common.shown_once`)})]})}export{i as t};

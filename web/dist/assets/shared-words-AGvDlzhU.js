@@ -1,0 +1,1 @@
+import{ut as e}from"./admin-Cl2AU3i1.js";var t=()=>e();export{t};

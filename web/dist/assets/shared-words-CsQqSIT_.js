@@ -1,1 +1,0 @@
-import{ut as e}from"./admin-BZ_-FtWv.js";var t=()=>e();export{t};
