@@ -109,6 +109,7 @@ fn merge_closes_the_source_silently_and_gives_the_target_its_wait_and_priority()
 #[test]
 fn merge_fills_empty_attributes_only_from_the_same_customer() {
     let desk = Desk::with_moves();
+    desk.host.set_version(proto::version::Feature::EmailDetails.since());
     let site = Some(desk.account.site);
     let set = |session: SessionId, name: &str, value: &str| {
         let act = Act::Attribute { whose: Whose::Conversation, name: name.to_owned(), value: Some(value.to_owned()) };
