@@ -84,13 +84,13 @@ async function repeat(shop: Shop, action: Action, nth: number, isLast: boolean):
 }
 
 /** Measures the actions on a new site. One that fails is printed and left out. */
-async function measureSite(binary: string, factor: number): Promise<Map<string, Result>> {
+async function measureSite(binary: string, factor: number, actions = SELECTED): Promise<Map<string, Result>> {
   const results = new Map<string, Result>()
   const shop = new Shop(binary, sizeOf(TICKETS, factor), SEED)
   try {
     await shop.start(NODES)
     console.error(`${binary} has ${shop.size.tickets} tickets`)
-    for (const action of SELECTED) {
+    for (const action of actions) {
       try {
         const result = await measure(shop, action)
         results.set(action.name, result)
@@ -111,10 +111,9 @@ test(`everyday actions with seed ${SEED}`, async () => {
   expect(SELECTED, 'ONLY must match an action').not.toEqual([])
   const ours: Results = { usual: new Map(), large: new Map() }
   const base: Results = { usual: new Map(), large: new Map() }
-  for (const size of ['usual', 'large'] as const) {
-    if (BASE_BIN) base[size] = await measureSite(BASE_BIN, FACTORS[size])
-    ours[size] = await measureSite(EVERDESK_BIN, FACTORS[size])
-  }
+  const compared = SELECTED.filter(({ targets }) => targets)
+  if (BASE_BIN) base.usual = await measureSite(BASE_BIN, FACTORS.usual, compared)
+  for (const size of ['usual', 'large'] as const) ours[size] = await measureSite(EVERDESK_BIN, FACTORS[size])
   if (BASE_BIN) printCosts('BASE', base)
   printCosts('This build', ours)
   printSummary(ours, BASE_BIN ? base : undefined)

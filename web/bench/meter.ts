@@ -1,6 +1,7 @@
 // Measures what clients cost: the nodes' CPU time, and the traffic through a TCP relay in front of the first node.
-import { readdirSync, readFileSync } from 'node:fs'
+import { spawn } from 'node:child_process'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Cluster, until } from '../e2e/cluster.ts'
 
@@ -10,6 +11,13 @@ const QUIET_WITHIN_MS = 300_000
 const IDLE_SAMPLES = 5
 const IDLE_SAMPLE_MS = 500
 const REQUEST_LINE = /^(GET|POST|PUT|PATCH|DELETE) \//
+/**
+ * For each line of process IDs, prints the nanoseconds on their CPU clocks, which Node cannot read. `/proc` has either
+ * steps of 10 ms, or only the threads that are still running.
+ */
+const CPU_CLOCK = `import sys, time
+for line in sys.stdin:
+    print(sum(time.clock_gettime_ns(~int(pid) << 3 | 2) for pid in line.split()), flush=True)`
 
 export interface Cost {
   cpuMs: number
@@ -31,8 +39,8 @@ export class Meter {
   #traffic = { requests: 0, frames: 0, bytes: 0 }
   /** The connections with a request whose response has not begun. */
   #waiting = new Set<Socket>()
-  /** The last reading of each thread, which stays when the thread exits. */
-  #threadCpuNs = new Map<string, number>()
+  #clock = spawn('python3', ['-c', CPU_CLOCK], { stdio: ['pipe', 'pipe', 'inherit'] })
+  #clockLines = createInterface(this.#clock.stdout)[Symbol.asyncIterator]()
   #relay = createServer({ noDelay: true }, client => this.#accept(client))
 
   constructor(cluster: Cluster) {
@@ -47,6 +55,7 @@ export class Meter {
 
   stop(): void {
     this.#relay.close()
+    this.#clock.stdin.end()
   }
 
   countFrame(): void {
@@ -58,10 +67,10 @@ export class Meter {
    * nodes would only add noise, unless the action `hasBackgroundWork`.
    */
   async measure(action: () => Promise<void>, hasBackgroundWork: boolean): Promise<Cost> {
-    const before = this.#read()
+    const before = await this.#read()
     await action()
     const atLastTraffic = await this.waitForQuiet()
-    const after = hasBackgroundWork ? this.#read() : atLastTraffic
+    const after = hasBackgroundWork ? await this.#read() : atLastTraffic
     const used = (part: keyof Cost) => after[part] - before[part]
     return {
       cpuMs: used('cpuMs'),
@@ -74,9 +83,9 @@ export class Meter {
 
   /** Returns the first reading after the last traffic. */
   async waitForQuiet(): Promise<Cost> {
-    let reading = this.#read()
-    await until('the traffic ends', QUIET_WITHIN_MS, () => {
-      if (this.#waiting.size > 0 || this.#traffic.bytes > reading.bytes) reading = this.#read()
+    let reading = await this.#read()
+    await until('the traffic ends', QUIET_WITHIN_MS, async () => {
+      if (this.#waiting.size > 0 || this.#traffic.bytes > reading.bytes) reading = await this.#read()
       return performance.now() - reading.ms > QUIET_MS
     })
     return reading
@@ -89,9 +98,9 @@ export class Meter {
   async idleRate(): Promise<number> {
     const rates: number[] = []
     while (rates.length < IDLE_SAMPLES) {
-      const before = this.#read()
+      const before = await this.#read()
       await sleep(IDLE_SAMPLE_MS)
-      const after = this.#read()
+      const after = await this.#read()
       rates.push(((after.cpuMs - before.cpuMs) * 1000) / (after.ms - before.ms))
     }
     return median(rates)
@@ -106,24 +115,11 @@ export class Meter {
     }
   }
 
-  #read(): Cost {
-    return { ...this.#traffic, cpuMs: this.#cpuMs(), ms: performance.now() }
-  }
-
-  /** Reads each thread's nanoseconds, because a process reports only steps of 10 ms. */
-  #cpuMs(): number {
-    for (const node of this.#cluster.nodes) {
-      const threads = `/proc/${node.process?.pid}/task`
-      for (const thread of readdirSync(threads)) {
-        try {
-          this.#threadCpuNs.set(thread, Number.parseInt(readFileSync(`${threads}/${thread}/schedstat`, 'utf8'), 10))
-        } catch (error) {
-          if (!this.#threadCpuNs.size) throw error
-          // The thread has just exited.
-        }
-      }
-    }
-    return [...this.#threadCpuNs.values()].reduce((sum, ns) => sum + ns, 0) / 1e6
+  async #read(): Promise<Cost> {
+    this.#clock.stdin.write(`${this.#cluster.nodes.map(node => node.process?.pid).join(' ')}\n`)
+    const { value: ns, done } = await this.#clockLines.next()
+    if (done) throw new Error("failed to read the nodes' CPU time")
+    return { ...this.#traffic, cpuMs: Number(ns) / 1e6, ms: performance.now() }
   }
 
   #accept(client: Socket) {

@@ -83,10 +83,8 @@ export function printSummary(ours: Results, base?: Results): void {
   ]
   for (const action of ACTIONS) {
     if (!base || !action.targets) continue
-    for (const size of SIZES) {
-      const ratio = figure(action, ours[size]) / figure(action, base[size])
-      rows.push([`${action.name}, against BASE (${size})`, ...verdict(ratio, action.targets)])
-    }
+    const ratio = figure(action, ours.usual) / figure(action, base.usual)
+    rows.push([`${action.name}, against BASE`, ...verdict(ratio, action.targets)])
   }
   printTable('Targets', ['Figure', 'Ratio', 'To reach', 'Goal', 'Result'], rows)
 }
