@@ -24,7 +24,7 @@ import { ATTACHED_BYTES_MAX, SUBJECT_MAX } from './email-fields.tsx'
 import { RecipientSummary } from './envelope-bar.tsx'
 import { Recipients } from './recipients.tsx'
 import { pasteScreenshot, withoutMarker } from './screenshots.ts'
-import { type SideFile, type SideOutcome, SideSender } from './side-sender.ts'
+import { forwardDraftKey, type SideFile, type SideOutcome, SideSender } from './side-sender.ts'
 import { useForward } from './use-forward.ts'
 import { useChannelWords } from './words.ts'
 
@@ -47,7 +47,7 @@ export function SideComposer({ conversation, name, side }: SideComposerProps) {
   const { desk } = screen
   const { drafts } = desk
   const session = 'session' in side ? side.session : undefined
-  const key = session ?? `${conversation.session}/forward`
+  const key = session ?? forwardDraftKey(conversation.session)
   const draft = useDraft(key)
   const target = desk.conversation(session ?? conversation.session)
   const targetState = useStore(target)

@@ -2,12 +2,14 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { DRAFT_ROW } from '../../api/stored-drafts.ts'
 import type { ConversationView, DeskView } from '../../api/types.ts'
 import { memoryStore } from '../../protocol/store.ts'
+import { Conversation } from '../desk/conversation.ts'
 import { Desk } from '../desk/desk.ts'
 import { FakeSite, ticketRules } from '../testing/fake-site.ts'
 import { SideSender } from './side-sender.ts'
 
 let site: FakeSite
 let desk: Desk
+let reload: () => Promise<Conversation>
 /** What a reload would find after each transaction. */
 let stored: { isDraft: boolean; isQueued: boolean }[]
 
@@ -40,22 +42,33 @@ async function openTicket(hasOwnership = true) {
     const [, drafts, queued] = await Promise.all([disk.write(entries), disk.list([DRAFT_ROW]), disk.list(['unsent'])])
     stored.push({ isDraft: drafts.length > 0, isQueued: queued.length > 0 })
   }
-  desk = new Desk(account, {
-    nodes: ['http://node/'],
-    connect: site.connect,
-    store: { ...disk, write },
-    onLogout: () => {},
-  })
-  void desk.start()
-  const original = desk.conversation('ticket')
-  original.subscribe(() => {})
-  void original.refresh()
-  await vi.advanceTimersByTimeAsync(500)
+  const open = async () => {
+    desk = new Desk(account, {
+      nodes: ['http://node/'],
+      connect: site.connect,
+      store: { ...disk, write },
+      onLogout: () => {},
+    })
+    void desk.start()
+    const original = desk.conversation('ticket')
+    original.subscribe(() => {})
+    void original.refresh()
+    await vi.advanceTimersByTimeAsync(500)
+    return original
+  }
+  reload = () => {
+    desk.stop()
+    return open()
+  }
+  const original = await open()
   return async (side?: string) => {
     const message = { text: 'Any spares?', envelope: { to: ['depot@example.org'] }, files: [], replyTo: undefined }
     const key = side ?? 'ticket/forward'
     desk.drafts.setText(key, 'reply', message.text)
-    const outcome = new SideSender(desk, original, side).send(message, () => desk.drafts.setText(key, 'reply', ''))
+    const outcome = new SideSender(desk, original, side).send(message, () => {
+      desk.drafts.setText(key, 'reply', '')
+      desk.drafts.setForward(key, undefined)
+    })
     await vi.advanceTimersByTimeAsync(2000)
     return [await outcome, site.sessions.get('ticket')?.view.agent]
   }
@@ -95,4 +108,45 @@ it.each([undefined, 'side'])('a reload finds a side email as a draft or as sent,
   await send(side)
   expect(stored).not.toContainEqual({ isDraft: true, isQueued: true })
   expect(stored.find(({ isDraft }, at) => !isDraft && stored[at - 1]?.isDraft)?.isQueued).toBe(true)
+})
+
+const FIRST = { to: ['depot@example.org'], subject: 'Fwd: Spares' }
+
+it.each([
+  ['before the response', {}, ['open']],
+  ['during an upload', {}, ['open']],
+  ['during an upload', { to: ['shop@example.org'] }, ['closed', 'open']],
+  ['during an upload', { subject: 'Parts' }, ['closed', 'open']],
+  ['after a refusal', {}, ['open']],
+])('a forward that is sent again after a reload %s leaves one conversation open: %j', async (when, change, states) => {
+  await openTicket()
+  const sessions = new Map<string | null, string>()
+  const refused = new Set<string | null>()
+  let isReloaded = false
+  vi.stubGlobal('fetch', async (url: string, init: RequestInit) => {
+    if (!String(url).endsWith('mailboxes/care/sessions')) return site.fetch(url, init)
+    const key = new Headers(init.headers).get('Idempotency-Key')
+    if (when === 'after a refusal' && !isReloaded) refused.add(key)
+    if (refused.has(key)) return Response.json({}, { status: 404 })
+    const session = sessions.get(key) ?? `side${sessions.size}`
+    if (!sessions.has(key)) site.add(session, {}, { channel: 'email' })
+    sessions.set(key, session)
+    return when === 'before the response' && !isReloaded ? new Promise(() => {}) : Response.json({ session })
+  })
+  const send = (original: Conversation, envelope: typeof FIRST, files: File[]) =>
+    new SideSender(desk, original, undefined)
+      .send({ text: 'Any spares?', envelope, files, replyTo: undefined }, () => {})
+      .catch(() => 'side_failed')
+  const first = await reload()
+  const upload = vi.spyOn(Conversation.prototype, 'upload').mockImplementation(() => {
+    throw new Error('the page is gone')
+  })
+  void send(first, FIRST, [new File(['1'], 'parts.txt')])
+  await vi.advanceTimersByTimeAsync(2000)
+  upload.mockRestore()
+  isReloaded = true
+  const outcome = send(await reload(), { ...FIRST, ...change }, [])
+  await vi.advanceTimersByTimeAsync(2000)
+  expect(await outcome).toBe('sent')
+  expect([...sessions.values()].map(session => site.sessions.get(session)?.view.state)).toEqual(states)
 })

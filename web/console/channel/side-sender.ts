@@ -1,12 +1,14 @@
 // Sends an email in a side conversation without leaving its ticket.
-// Invariant: a retry after a failure starts no second conversation.
+// Invariant: a retry after a failure or a reload leaves no second conversation open.
 import type { SiteResponse } from '../../api/schemas.ts'
+import { ApiError } from '../../protocol/api.ts'
 import type { EmailEnvelope } from '../../protocol/frames.ts'
+import { randomId } from '../../protocol/outbox.ts'
 import type { FileInfo } from '../../protocol/state.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import type { Desk } from '../desk/desk.ts'
 import { hasOwnership, isClaimable } from '../desk/ownership.ts'
-import { download } from './email-drafts.ts'
+import { download, resolveIfEmpty } from './email-drafts.ts'
 
 /** A file that the agent has chosen, or one of a forwarded message. */
 export type SideFile = File | FileInfo
@@ -20,12 +22,14 @@ export interface SideMessage {
 
 export type SideOutcome = 'sent' | 'side_not_yours' | 'side_failed' | 'failed_file'
 
+export const forwardDraftKey = (ticket: string) => `${ticket}/forward`
+
 export class SideSender {
   readonly #desk: Desk
   readonly #original: Conversation
-  #session: string | undefined
+  readonly #session: string | undefined
 
-  /** Without a session, the first send starts a side conversation. */
+  /** Without a session, a send starts a side conversation, or continues the one in the forward's draft. */
   constructor(desk: Desk, original: Conversation, session: string | undefined) {
     this.#desk = desk
     this.#original = original
@@ -36,8 +40,7 @@ export class SideSender {
   async send({ text, envelope, files, replyTo }: SideMessage, clearDraft: () => void): Promise<SideOutcome> {
     const copies = await Promise.all(files.map(file => (file instanceof File ? file : download(file))))
     if (!this.#session && !(await this.#claimOriginal())) return 'side_failed'
-    this.#session ??= await this.#start(envelope)
-    const side = this.#desk.conversation(this.#session)
+    const side = this.#desk.conversation(this.#session ?? (await this.#start(envelope)))
     // The desk forgets a conversation that has no listener.
     const stop = side.subscribe(() => {})
     const keys: string[] = []
@@ -68,15 +71,40 @@ export class SideSender {
     return isTaken || !isQueued()
   }
 
-  async #start({ to = [], subject }: EmailEnvelope): Promise<string> {
+  async #start({ to: [to] = [], subject }: EmailEnvelope): Promise<string> {
+    const { api, drafts } = this.#desk
     const { session: forward_of, state } = this.#original
+    const key = forwardDraftKey(forward_of)
+    let start = drafts.get(key).forward?.start
+    // A side conversation belongs to its first recipient and subject, so a change of either replaces it.
+    if (!start || start.to !== to || start.subject !== subject) {
+      if (start?.session) await this.#abandon(start.session)
+      start = { idempotencyKey: randomId(12), to, subject }
+      await drafts.setSideStart(key, start)
+    }
+    if (start.session) return start.session
     const path = `mailboxes/${encodeURIComponent(state.view?.link?.account ?? '')}/sessions`
-    const { session } = await this.#desk.api.write<SiteResponse<'NewEmail'>>('POST', path, {
-      to: to[0],
-      subject,
-      forward_of,
-    })
-    return session
+    try {
+      const body = { to, subject, forward_of }
+      const { session } = await api.write<SiteResponse<'NewEmail'>>('POST', path, body, start.idempotencyKey)
+      await drafts.setSideStart(key, { ...start, session })
+      return session
+    } catch (error) {
+      // The node would repeat its refusal for this key, even after the cause is fixed.
+      if (error instanceof ApiError && !error.isTemporary) await drafts.setSideStart(key, undefined)
+      throw error
+    }
+  }
+
+  async #abandon(session: string): Promise<void> {
+    const side = this.#desk.conversation(session)
+    const stop = side.subscribe(() => {})
+    try {
+      await side.refresh()
+      resolveIfEmpty(this.#desk, side)
+    } finally {
+      stop()
+    }
   }
 
   async #claim(side: Conversation): Promise<boolean> {

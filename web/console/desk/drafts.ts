@@ -5,6 +5,7 @@ import { DRAFT_ROW, deleteDrafts } from '../../api/stored-drafts.ts'
 import type { EmailEnvelope } from '../../protocol/frames.ts'
 import { Observable } from '../../protocol/observable.ts'
 import { memoryStore, type Store } from '../../protocol/store.ts'
+import { BatchedStore } from './batched-store.ts'
 import { DraftFiles } from './draft-files.ts'
 import type { Audience } from './envelope.ts'
 
@@ -18,6 +19,15 @@ export interface ForwardChoices {
   removed?: readonly string[]
   /** The keys of the chosen messages, and of those that the forward was started from. */
   messages?: { keys: readonly string[]; initial: readonly string[] }
+  start?: SideStart | undefined
+}
+
+/** The request with which an unfinished send started a side conversation, and its session once a node has answered. */
+export interface SideStart {
+  idempotencyKey: string
+  to: string | undefined
+  subject: string | undefined
+  session?: string
 }
 
 export interface Invitation {
@@ -172,6 +182,12 @@ export class Drafts extends Observable {
     this.#save(session, { forward })
     this.#tabs?.postMessage([session, 'forward', forward] satisfies Change)
     this.#flush()
+  }
+
+  /** Resolves when a reload would find `start`. */
+  async setSideStart(key: string, start: SideStart | undefined): Promise<void> {
+    this.setForward(key, { ...this.get(key).forward, start })
+    if (this.#store instanceof BatchedStore) await this.#store.whenWritten()
   }
 
   setFileNames(session: string, mode: Mode, names: readonly string[]): void {

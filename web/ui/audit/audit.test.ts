@@ -68,6 +68,14 @@ it.each([
     'Fern 预览了知识来源“a”',
   ],
   ['POST /v1/filtered-emails/1f/release', {}, 'Fern released a filtered email', 'Fern 放行了一封已过滤的邮件'],
+  ['POST /v1/imports', { who: 'key:k' }, 'API key k imported conversation history', 'API 密钥 k 导入了历史对话'],
+  ['POST /v1/channel-accounts/w/menu', {}, 'Fern published the menu of the channel “w”', 'Fern 发布了渠道“w”的菜单'],
+  [
+    'DELETE /v1/conversations/1f/always-allow',
+    {},
+    'Fern restored the filter for automatic emails from “Mia”',
+    'Fern 恢复了对“Mia”的自动邮件的过滤',
+  ],
   ['PUT /v1/new/%', {}, 'Fern sent the request PUT /v1/new/%', 'Fern 发送了请求 PUT /v1/new/%'],
 ])('describes %s in both languages', (request, more, ...expected) => {
   const [method, target] = request.split(' ')

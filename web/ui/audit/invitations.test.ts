@@ -28,3 +28,16 @@ it.each([
   const rows = rowsOf(entries.reverse() as Entry[])
   expect(rows.map(steps => steps.map(({ seq }) => seq))).toEqual(expected)
 })
+
+it.each([
+  ['the batches of an import are one row', {}, [[0, 1, 2]]],
+  ["someone else's batch is its own row", { who: 'key:other' }, [[1], [0, 2]]],
+  ['a failed batch is its own row', { status: 507 }, [[2], [1], [0]]],
+  ['another action ends an import', { target: '/v1/keys' }, [[2], [1], [0]]],
+  ['a long pause ends an import', { ts_ms: 301_000 }, [[1, 2], [0]]],
+])('%s', (_, second, expected) => {
+  const batch = { who: 'key:k', phase: 'done', status: 200, method: 'POST', target: '/v1/imports', ts_ms: 0 }
+  const entries = [0, 1, 2].map(seq => ({ ...batch, seq, ...(seq === 1 && second) }))
+  const rows = rowsOf(entries.reverse() as Entry[])
+  expect(rows.map(steps => steps.map(({ seq }) => seq))).toEqual(expected)
+})
