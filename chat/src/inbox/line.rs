@@ -96,78 +96,57 @@ impl Shard {
         Ok(self.with_session(rows, id, details)?.transpose()?.unwrap_or_default())
     }
 
-    /// Selects a closed session's newest conversation that reports count as resolved, so not spam, a merged ticket or
-    /// a side conversation. An earlier one must match the filter too.
+    /// Selects the session's newest conversation that matches the filter, whose search terms are ignored. With
+    /// `only_resolved`, a closed one must count as resolved in reports: not spam, a merged ticket or a side conversation.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn resolved_conversation(
+    pub fn listed_conversation(
         &self,
         rows: &dyn Rows,
         id: SessionId,
         filter: &InboxFilter,
+        only_resolved: bool,
     ) -> Result<ListedConversation, ApplyError> {
-        let is_spam = |session: &Session| {
-            (!session.is_side() && session.merge_target().is_none()).then(|| session.has_status(SPAM))
+        let filter = filter.without_terms();
+        let read_last = |session: &Session| {
+            let entry = session.entry_of(session.inbox_row()?);
+            let is_discarded = entry.row.standing == Standing::Closed
+                && (session.has_status(SPAM) || session.is_side() || session.merge_target().is_some());
+            let matches = filter.matches(&entry) && !(only_resolved && is_discarded);
+            Some((session.conversations, matches, session.rating.map(|rating| rating.conversation)))
         };
-        let Some(is_spam) = self.with_session(rows, id, is_spam)?.flatten() else {
+        let Some((last, matches, rated)) = self.with_session(rows, id, read_last)?.flatten() else {
             return Ok(ListedConversation::Omitted);
         };
-        if !is_spam {
+        // The last conversation's row has the session's last rating, even if that is an earlier conversation's.
+        let rated_earlier = rated.filter(|rated| filter.rating.is_some() && *rated < last);
+        let needs_past = last > 1 && (!matches || rated_earlier.is_some());
+        let past = if needs_past { self.past_conversations_of(rows, id)? } else { BTreeMap::new() };
+        // A conversation has no summary if it has expired, or was followed by another one before version 7.
+        if matches && rated_earlier.is_none_or(|rated| !past.contains_key(&rated)) {
             return Ok(ListedConversation::Last);
         }
-        let past = self.past_conversations_of(rows, id)?;
-        let resolved = past.values().rfind(|past| !past.is_spam && past.matches(filter));
-        resolved.map_or(Ok(ListedConversation::Omitted), |past| self.earlier_conversation(rows, past))
+        let newest = past.values().rfind(|past| filter.matches(&past.entry) && !(only_resolved && past.is_spam));
+        newest.map_or(Ok(ListedConversation::Omitted), |past| self.earlier_conversation(rows, past))
     }
 
-    /// Selects the conversation that has the session's last rating, if it matches the filter.
-    /// # Errors
-    /// `ApplyError` when rows cannot be read.
-    pub fn rated_conversation(
-        &self,
-        rows: &dyn Rows,
-        id: SessionId,
-        filter: &InboxFilter,
-    ) -> Result<ListedConversation, ApplyError> {
-        let read = |session: &Session| {
-            let earlier =
-                session.rating.map(|rating| rating.conversation).filter(|rated| *rated < session.conversations);
-            (earlier, filter.matches_row(&session.current_row()))
-        };
-        let Some((earlier, last_matches)) = self.with_session(rows, id, read)? else {
-            return Ok(ListedConversation::Omitted);
-        };
-        let past = match earlier {
-            Some(rated) => self.past_conversations_of(rows, id)?.remove(&rated),
-            None => None,
-        };
-        // An earlier conversation has no summary if it has expired, or was followed by another one before version 7.
-        match past {
-            Some(past) if past.matches(filter) => self.earlier_conversation(rows, &past),
-            None if last_matches => Ok(ListedConversation::Last),
-            _ => Ok(ListedConversation::Omitted),
-        }
-    }
-
-    /// The summary keeps the session's time, because that is its position in the list.
     fn earlier_conversation(
         &self,
         rows: &dyn Rows,
         past: &PastConversationRow,
     ) -> Result<ListedConversation, ApplyError> {
         let describe = |session: &Session| -> Result<ListedConversation, ApplyError> {
-            let row = InboxRow { last_ms: session.log.last_ms(), ..past.entry.row.clone() };
-            let score = (row.score > 0).then_some(row.score);
             let last = LastMessage::up_to(rows, past.session, session, past.last_seq, false)?;
-            let line = line_with(&self.work, past.session, session, row, last);
+            let score = Some(past.entry.row.score).filter(|score| *score > 0);
             Ok(ListedConversation::Earlier(Box::new(InboxLine {
                 conversation: past.conversation,
                 score,
-                comment: score.and(line.comment.clone()),
+                comment: session.comment_of(rows, past)?.filter(|comment| !comment.is_empty()),
+                unread: 0,
                 snoozed_until_ms: None,
                 sla: None,
                 left_ms: None,
-                ..line
+                ..line_with(&self.work, past.session, session, past.entry.row.clone(), last)
             })))
         };
         self.with_session(rows, past.session, describe)?.unwrap_or(Ok(ListedConversation::Omitted))
@@ -230,13 +209,6 @@ impl Shard {
         let matches =
             |session: &Session| session.site == site && super::has_terms(&session.current_row().search_text, terms);
         Ok(self.with_session(rows, id, matches)? == Some(true))
-    }
-}
-
-impl PastConversationRow {
-    /// Ignores the search terms, because only the session has the visitor's details.
-    fn matches(&self, filter: &InboxFilter) -> bool {
-        filter.without_terms().matches(&self.entry)
     }
 }
 

@@ -188,7 +188,7 @@ impl InboxFilter {
 
 impl InboxOrder {
     /// The group of conversations in which no visitor is waiting for a reply.
-    fn last_group(self) -> u8 {
+    pub(crate) fn last_group(self) -> u8 {
         match self {
             InboxOrder::Activity => 0,
             InboxOrder::Wait => 1,

@@ -231,39 +231,43 @@ fn earlier_conversation_stays_marked_as_spam() {
 }
 
 #[test]
-fn lists_show_the_resolved_or_rated_conversation_before_spam() {
+fn lists_show_the_newest_conversation_that_matches() {
+    let resolved = InboxFilter { standings: vec![Standing::Closed], ..InboxFilter::all(SITE) };
+    let rated = InboxFilter { rating: Some((1, 5)), ..InboxFilter::all(SITE) };
+    let listed = |world: &World, filter: &InboxFilter| {
+        world.shard.listed_conversation(&world.rows, session(1), filter, filter.rating.is_none()).unwrap()
+    };
+    let earlier = |world: &World, filter: &InboxFilter| match listed(world, filter) {
+        ListedConversation::Earlier(line) => line,
+        other => panic!("{other:?}"),
+    };
     let mut world = site(7);
     chat_on_day(&mut world, 1);
-    let all = InboxFilter::all(SITE);
-    assert_eq!(world.shard.resolved_conversation(&world.rows, session(1), &all).unwrap(), ListedConversation::Last);
-    assert_eq!(world.shard.rated_conversation(&world.rows, session(1), &all).unwrap(), ListedConversation::Last);
+    assert_eq!(listed(&world, &resolved), ListedConversation::Last);
+    assert_eq!(listed(&world, &rated), ListedConversation::Last);
+
     world.at(2 * DAY_MS, say(1, Party::Visitor, 2, "one more thing"));
+    assert_eq!(earlier(&world, &resolved).conversation, 1);
     world.at(2 * DAY_MS, close(1, Party::Visitor));
+    assert_eq!(listed(&world, &resolved), ListedConversation::Last);
+
     for n in [3, 4] {
         world.at(n * DAY_MS, say(1, Party::Visitor, n, "cheap watches"));
         let change = TicketChange::Spam(true);
         let spam = Command::Ticket { session: session(1), site: SITE, by: Party::System, open: Some(n), change };
         assert_eq!(world.at(n * DAY_MS, spam), Reply::Done);
 
-        let resolved = world.shard.resolved_conversation(&world.rows, session(1), &all).unwrap();
-        let ListedConversation::Earlier(line) = resolved else { panic!("{resolved:?}") };
-        assert_eq!((line.conversation, line.text.as_str(), line.at_ms), (2, "one more thing", n * DAY_MS));
+        let line = earlier(&world, &resolved);
+        assert_eq!((line.conversation, line.text.as_str(), line.at_ms), (2, "one more thing", 2 * DAY_MS));
         assert_eq!((line.score, line.comment.as_deref()), (None, None));
-
-        let rated = world.shard.rated_conversation(&world.rows, session(1), &all).unwrap();
-        let ListedConversation::Earlier(line) = rated else { panic!("{rated:?}") };
+        let line = earlier(&world, &rated);
         assert_eq!((line.conversation, line.text.as_str(), line.agent), (1, "good day", Some(AgentId(ANN))));
         assert_eq!((line.score, line.comment.as_deref()), (Some(1), Some("comment 1")));
 
-        let shows_rating_of = |agent: AgentId| {
-            let filter = InboxFilter { agent: Some(agent), ..all.clone() };
-            world.shard.rated_conversation(&world.rows, session(1), &filter).unwrap() != ListedConversation::Omitted
-        };
-        assert_eq!([AgentId(ANN), AgentId(ANN + 1)].map(shows_rating_of), [true, false]);
-
-        let today = InboxFilter { from_ms: Some(n * DAY_MS), ..all.clone() };
-        let resolved_today = world.shard.resolved_conversation(&world.rows, session(1), &today).unwrap();
-        assert_eq!(resolved_today, ListedConversation::Omitted);
+        let labelled = InboxFilter { label: Some("day 1".into()), ..resolved.clone() };
+        assert_eq!(earlier(&world, &labelled).conversation, 1);
+        let today = InboxFilter { from_ms: Some(n * DAY_MS), ..resolved.clone() };
+        assert_eq!(listed(&world, &today), ListedConversation::Omitted);
         world.checkpoint_and_evict();
     }
 }

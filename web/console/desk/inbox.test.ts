@@ -289,3 +289,24 @@ test.each(['resolved', 'ratings'] as const)('%s keeps the earlier conversation o
   expect(desk.tickets.get('s1')?.spam).toBe(true)
   expect(lists.state.entries.map(({ row }) => row?.earlier)).toEqual([{ number: 1 }])
 })
+
+test('Resolved keeps a chat whose visitor has returned', async () => {
+  setUp()
+  site.visitor('s1', 'Thanks', MINUTE)
+  site.append('s1', { kind: 'closed', by: { kind: 'agent', id: 'a1' } })
+  await open('resolved')
+  const page = inboxPage(site.sessions.values(), new URLSearchParams({ state: 'closed' }))
+  vi.stubGlobal('fetch', async (...request: Parameters<typeof site.fetch>) =>
+    String(request[0]).includes('inbox?state=closed')
+      ? Response.json({ ...page, earlier: [{ session: 's1', number: 1 }] })
+      : site.fetch(...request),
+  )
+  const expectUnchanged = async () => {
+    await vi.advanceTimersByTimeAsync(5_000)
+    expect(lists.state.entries.map(({ row }) => [row?.text, row?.earlier])).toEqual([['Thanks', { number: 1 }]])
+  }
+  site.append('s1', { kind: 'message', from: { kind: 'visitor' }, text: 'Me again', conversation: 2 })
+  await expectUnchanged()
+  site.append('s1', { kind: 'assigned', agent: 'a2' })
+  await expectUnchanged()
+})

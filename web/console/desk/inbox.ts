@@ -88,17 +88,31 @@ export class Inbox {
 
   /** Whether only a reload can tell if this changed row belongs in the list. Rows do not name their mailbox. */
   mayLack(row: InboxRow): boolean {
-    if (this.#mayListEarlier(row)) return true
-    return Boolean(this.filters.mailbox) && !this.get(row.session) && matchesFilters(this.filters, row)
+    const known = this.get(row.session)
+    const matches = matchesFilters(this.filters, row)
+    if (!this.#mayListEarlier(row)) return Boolean(this.filters.mailbox) && !known && matches
+    return Boolean(known && !known.earlier) || (matches && row.state === 'closed')
   }
 
-  /** A changed row describes its session's last conversation, but the list may show the rated or resolved one. */
+  /** Resolved and Ratings show each session's newest conversation that matches, which need not be its last one. */
+  get #includesEarlier(): boolean {
+    const { state, rating_min, rating_max } = this.filters
+    return state ? state === 'closed' : Boolean(rating_min ?? rating_max)
+  }
+
+  /** A changed row describes its session's last conversation, so it says nothing about the earlier ones. */
   #mayListEarlier(row: InboxRow): boolean {
     const known = this.get(row.session)
-    const { state, rating_min, rating_max } = this.filters
-    if (state || !(rating_min ?? rating_max)) return Boolean(known?.earlier) && matchesFilters(this.filters, row)
     const hasReturned = (row.conversation ?? 1) > 1 && row.conversation !== known?.conversation
-    return row.score !== null && (hasReturned || Boolean(known?.earlier))
+    return this.#includesEarlier && (hasReturned || Boolean(known?.earlier))
+  }
+
+  /** Handles a session whose last conversation has left this list. Returns whether an earlier one may replace it. */
+  moveOut(session: string): boolean {
+    const known = this.get(session)
+    if (known?.earlier) return false
+    this.remove(session)
+    return known !== undefined && this.#includesEarlier
   }
 
   /** Removes a session that no longer belongs in this list. */

@@ -424,13 +424,15 @@ export class Lists extends Observable<ListState> {
     const { agent } = this.#desk.account
     const others = lines.filter(line => line.state !== 'open' || line.agent !== agent).map(line => line.session)
     this.#desk.reload([...moved, ...others].filter(session => isTicket(this.#own.get(session))))
+    const shown = this.#inbox()
+    let needsReload = Boolean(changes.reload)
     for (const inbox of this.#allInboxes) {
       for (const view of lines) inbox.applyChange(rowFromView(view))
-      for (const session of [...gone, ...moved]) inbox.remove(session)
+      for (const session of gone) inbox.remove(session)
+      for (const session of moved) if (inbox.moveOut(session) && inbox === shown) needsReload = true
     }
     this.#counts.refreshSoon()
-    const shown = this.#inbox()
-    if (changes.reload || lines.some(view => shown?.mayLack(rowFromView(view)))) this.#reloadSoon()
+    if (needsReload || lines.some(view => shown?.mayLack(rowFromView(view)))) this.#reloadSoon()
   }
 
   #setReplying(all: NonNullable<InboxChanges['replying']>) {

@@ -141,7 +141,7 @@ async fn lists_match_on_every_node_and_are_pushed_across_a_failover() -> anyhow:
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn rating_stays_listed_under_its_agent_when_the_visitor_returns() -> anyhow::Result<()> {
+async fn resolved_and_rated_chat_stays_listed_under_its_agent_when_the_visitor_returns() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (ann, token) = add_account(&cluster, SITE, "ann", "supervisor").await?;
     let (_, console) = Person::agent(&cluster, "ann", PASSWORD, 0).await?;
@@ -155,11 +155,17 @@ async fn rating_stays_listed_under_its_agent_when_the_visitor_returns() -> anyho
     console.client.seat(proto::client::SeatState::Busy).await?;
     visitor.client.send(session, "Can I return it?").await?;
 
-    let rated = call_ok(&cluster, &token, "GET", &format!("/v1/inbox?rating_min=1&agent={ann}"), None).await?;
-    ensure!(rated["lines"][0]["conversation"] == 1 && rated["lines"][0]["text"] == "It arrives today.", "{rated}");
-    ensure!(rated["earlier"] == json!([{ "session": session, "number": 1 }]), "{rated}");
-    let other = call_ok(&cluster, &token, "GET", "/v1/inbox?rating_min=1&agent=a999", None).await?;
-    ensure!(other["lines"] == json!([]), "{other}");
+    for filter in ["rating_min=1", "state=closed", "state=closed&sort=wait"] {
+        let list =
+            async |more: &str| call_ok(&cluster, &token, "GET", &format!("/v1/inbox?{filter}{more}"), None).await;
+        for found in [list("").await?, list(&format!("&agent={ann}")).await?] {
+            let [line] = found["lines"].as_array().context("no lines")?.as_slice() else { anyhow::bail!("{found}") };
+            ensure!(line["conversation"] == 1 && line["text"] == "It arrives today.", "{filter}: {found}");
+            ensure!(found["earlier"] == json!([{ "session": session, "number": 1 }]), "{filter}: {found}");
+        }
+        let other = list("&agent=a999").await?;
+        ensure!(other["lines"] == json!([]), "{filter}: {other}");
+    }
     Ok(())
 }
 

@@ -4,8 +4,8 @@
 //! holds nothing that the visitor wrote, and is deleted when the conversation's last event is erased.
 
 use crate::apply::{Shard, Work};
-use crate::inbox::InboxFilter;
 use crate::inbox::entry::InboxEntry;
+use crate::inbox::{InboxFilter, InboxOrder, InboxPage, InboxPosition};
 use crate::limits::{INBOX_LINE_EVENTS_MAX, INBOX_SCAN_MAX};
 use crate::outcome::ApplyError;
 use crate::session::Session;
@@ -115,7 +115,10 @@ impl Session {
     }
 
     /// The comment of a conversation's rating, unless it is archived.
-    fn comment_of(&self, rows: &dyn Rows, past: &PastConversationRow) -> Result<Option<String>, ApplyError> {
+    pub(crate) fn comment_of(&self, rows: &dyn Rows, past: &PastConversationRow) -> Result<Option<String>, ApplyError> {
+        if past.entry.row.score == 0 {
+            return Ok(None);
+        }
         let oldest = self.log.archived.last().max(self.erased).max(past.last_seq.saturating_sub(INBOX_LINE_EVENTS_MAX));
         let comment = |event: &Event| match &event.body {
             EventBody::Act { act: Act::Rate { conversation, comment, .. }, .. } => {
@@ -234,7 +237,7 @@ impl Shard {
                 at_ms: row.last_ms,
                 times: past.times,
                 score: (row.score > 0).then_some(row.score),
-                comment: if row.score > 0 { session.comment_of(rows, past)? } else { None },
+                comment: session.comment_of(rows, past)?,
                 is_spam: past.is_spam,
                 // A merged thread never begins another conversation.
                 is_merged: false,
@@ -289,6 +292,26 @@ impl PastConversationReader {
             stopped = found.last().map(PastConversationRow::position);
         }
         Ok((found, stopped))
+    }
+
+    /// Like `page`, with the positions that these conversations have in a list of the inbox.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn inbox_page(
+        &self,
+        rows: &dyn Rows,
+        filter: &InboxFilter,
+        order: InboxOrder,
+        after: Option<InboxPosition>,
+        limit: usize,
+    ) -> Result<InboxPage, ApplyError> {
+        let group = order.last_group();
+        let position = |(Reverse(ms), session, _): PastPosition| InboxPosition { group, ms: !ms, session };
+        let after = after.filter(|after| after.group >= group);
+        let after = after.map(|after| (Reverse(!after.ms), after.session, u64::MAX));
+        let (found, next) = self.page(rows, filter, after, limit)?;
+        let positions = found.iter().map(|row| position(row.position())).collect();
+        Ok(InboxPage { positions, next: next.map(position), open: 0 })
     }
 }
 

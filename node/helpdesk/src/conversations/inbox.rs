@@ -127,8 +127,7 @@ pub struct InboxView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub unread: Option<u64>,
-    /// The lines that describe an earlier conversation than their session's last one: the one that was resolved before
-    /// spam, or that was rated. Omitted if there are none.
+    /// The lines that describe an earlier conversation than their session's last one. Omitted if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier: Vec<EarlierLine>,
     /// Whether some conversations are missing because a shard currently has no leader.
@@ -145,10 +144,11 @@ pub struct EarlierLine {
 
 pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>) -> Answer<InboxView> {
     let mut request = request_of(&app, site, &query).await?;
-    request.only_resolved = query.state.is_some();
-    // The other filters ask about the conversation that is open now.
-    request.shows_rated =
-        request.rating.is_some() && query.state.is_none() && request.sla.is_none() && !request.waiting_for_customer;
+    request.only_resolved = request.states.contains(&SessionState::Closed);
+    let lists_ratings = request.states.is_empty() && request.rating.is_some();
+    // These two filters match no closed conversation.
+    let is_about_open = request.sla.is_some() || request.waiting_for_customer;
+    request.includes_earlier = (request.only_resolved || lists_ratings) && !is_about_open;
     let mut page = read_page(&app, &request).await?;
     if !page.earlier.is_empty() {
         page.earlier = Box::pin(numbered(&app, site, &page)).await;
@@ -190,7 +190,7 @@ pub async fn request_of(app: &Data<App>, site: SiteId, query: &InboxQuery) -> Re
         sla: query.sla,
         waiting_for_customer: query.waiting_for_customer == Some(true),
         only_resolved: false,
-        shows_rated: false,
+        includes_earlier: false,
         count_unread: query.count_unread == Some(true),
         sort: query.sort.unwrap_or_default(),
         after: id_of("after", query.after.as_deref())?,

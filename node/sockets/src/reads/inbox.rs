@@ -105,12 +105,12 @@ pub struct InboxRequest {
     /// Keeps only the conversations that wait for the customer.
     #[serde(default)]
     pub waiting_for_customer: bool,
-    /// Omits closed conversations that are spam, merged or side conversations. An earlier resolved one replaces spam.
+    /// Omits closed conversations that are spam, merged or side conversations. It needs `includes_earlier`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub only_resolved: bool,
-    /// Describes the conversation that has the session's last rating, instead of its last conversation.
+    /// Lists each session's newest conversation that matches, which need not be its last one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub shows_rated: bool,
+    pub includes_earlier: bool,
     /// Also counts the unread conversations of the whole list. It ignores `sla`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub count_unread: bool,
@@ -137,7 +137,7 @@ impl InboxRequest {
             sla: None,
             waiting_for_customer: false,
             only_resolved: false,
-            shows_rated: false,
+            includes_earlier: false,
             count_unread: false,
             sort,
             after: None,
@@ -158,14 +158,9 @@ impl InboxRequest {
         (filter(open), filter(closed))
     }
 
-    /// The index has only each session's last conversation, whose agent, team and labels can differ from those of the
-    /// rated one. So those filters are applied afterwards, to the largest possible page.
-    fn for_index(&self) -> InboxRequest {
-        if self.shows_rated && (self.agent.is_some() || self.team.is_some() || self.label.is_some()) {
-            InboxRequest { agent: None, team: None, label: None, limit: LINES_MAX, ..self.clone() }
-        } else {
-            self.clone()
-        }
+    /// Whether earlier conversations have positions of their own. Only sessions have the details that `who` searches.
+    fn scans_earlier(&self) -> bool {
+        self.includes_earlier && self.who.is_empty()
     }
 
     fn filter(&self, standings: Vec<Standing>) -> InboxFilter {
@@ -286,29 +281,29 @@ pub(super) fn peek<T>(
 /// # Errors
 /// Rows cannot be read.
 pub fn local_list(node: &ClusterNode, request: &InboxRequest) -> Result<PartialInboxPage, Problem> {
-    let (open, _) = request.filters();
+    let (open, closed) = request.filters();
     let unread =
         request.count_unread.then(|| open.as_ref().map_or(Ok(0), |open| count_unread(node, open))).transpose()?;
-    let filter = request.filter(Vec::new());
+    let filter = request.filter(request.states.iter().map(|state| Standing::from(*state)).collect());
     let earlier_sessions = RefCell::new(Vec::new());
-    let scanned = request.for_index();
-    let page = read_list(node, &scanned, &<[_; 2]>::from(scanned.filters()), |shard, session| {
-        let Some(line) = line(shard, session)? else { return Ok(None) };
-        let listed = if request.only_resolved && line.state == Standing::Closed {
-            peek(shard, |state, rows| state.resolved_conversation(rows, session, &filter))?
-        } else if request.shows_rated {
-            peek(shard, |state, rows| state.rated_conversation(rows, session, &filter))?
+    let page = read_list(node, request, &[open, closed], |shard, position, source| {
+        let session = position.session;
+        let listed = if request.includes_earlier {
+            peek(shard, |state, rows| state.listed_conversation(rows, session, &filter, request.only_resolved))?
         } else {
             ListedConversation::Last
         };
-        Ok(match listed {
-            ListedConversation::Last => Some(line),
-            ListedConversation::Earlier(line) => {
+        // A session can have a position for each of its conversations, and is listed at that of the selected one.
+        match listed {
+            ListedConversation::Last if source == Source::Last => line(shard, session),
+            ListedConversation::Earlier(line)
+                if !request.scans_earlier() || source == Source::Earlier && position.ms == !line.at_ms =>
+            {
                 earlier_sessions.borrow_mut().push(session);
-                Some(*line)
+                Ok(Some(*line))
             }
-            ListedConversation::Omitted => None,
-        })
+            _ => Ok(None),
+        }
     })?;
     Ok(PartialInboxPage { unread, earlier: earlier_sessions.into_inner(), ..page })
 }
@@ -332,10 +327,17 @@ fn count_unread(node: &ClusterNode, filter: &InboxFilter) -> Result<u64, Problem
 pub fn local_customers(node: &ClusterNode, request: &InboxRequest) -> Result<PartialInboxPage<Customer>, Problem> {
     let (open, closed) = request.filters();
     let contacts = InboxFilter { contacts: true, ..request.filter(Vec::new()) };
-    read_list(node, request, &[open, closed, Some(contacts)], |shard, session| {
+    read_list(node, request, &[open, closed, Some(contacts)], |shard, InboxPosition { session, .. }, _| {
         let customer = peek(shard, |state, rows| state.customer(rows, request.site, session))?;
         Ok(customer.filter(|customer| !customer.is_erased).map(|customer| Customer::of(session, customer)))
     })
+}
+
+/// Which of a session's conversations has a position in a list.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Source {
+    Last,
+    Earlier,
 }
 
 /// Reads a page of the sessions that match any of the filters.
@@ -343,7 +345,7 @@ fn read_list<Line>(
     node: &ClusterNode,
     request: &InboxRequest,
     filters: &[Option<InboxFilter>],
-    line: impl Fn(&Shard, SessionId) -> Result<Option<Line>, Problem>,
+    line: impl Fn(&Shard, InboxPosition, Source) -> Result<Option<Line>, Problem>,
 ) -> Result<PartialInboxPage<Line>, Problem> {
     let limit = request.limit.min(LINES_MAX);
     let order = match request.sort {
@@ -354,7 +356,17 @@ fn read_list<Line>(
     let mut found = PartialInboxPage::<Line>::default();
     let mut places = Vec::new();
     for shard in node.router.led() {
-        let (reader, rows) = shard.detach(|state| state.inbox_reader(request.site));
+        let ((reader, past), rows) = shard.detach(|state| {
+            let past = request.scans_earlier().then(|| state.past_conversation_reader(request.site));
+            (state.inbox_reader(request.site), past)
+        });
+        if let Some(past) = past {
+            let after = request.after.map(|Place(after)| after);
+            let page = past.inbox_page(&rows, &request.filter(Vec::new()), order, after, limit);
+            let page = page.map_err(|error| unreadable(&shard, &error))?;
+            places.extend(page.positions.into_iter().map(|place| (Place(place), shard.clone(), Source::Earlier)));
+            found.next = earlier(found.next, page.next.map(Place));
+        }
         // Reading closed conversations may take many slices. The others need only one.
         for filter in filters.iter().flatten() {
             let mut after = request.after.map(|Place(after)| after);
@@ -368,7 +380,7 @@ fn read_list<Line>(
                 count += page.positions.len();
                 found.open += page.open;
                 after = page.next;
-                places.extend(page.positions.into_iter().map(|place| (Place(place), shard.clone())));
+                places.extend(page.positions.into_iter().map(|place| (Place(place), shard.clone(), Source::Last)));
                 if after.is_none() || count >= limit {
                     break;
                 }
@@ -377,14 +389,14 @@ fn read_list<Line>(
         }
         found.shards.push(shard.id);
     }
-    places.retain(|(place, _)| found.next.is_none_or(|next| *place <= next));
-    places.sort_by_key(|(place, _)| *place);
+    places.retain(|(place, ..)| found.next.is_none_or(|next| *place <= next));
+    places.sort_by_key(|(place, ..)| *place);
     if places.len() > limit {
-        found.next = earlier(found.next, places.get(limit.saturating_sub(1)).map(|(place, _)| *place));
+        found.next = earlier(found.next, places.get(limit.saturating_sub(1)).map(|(place, ..)| *place));
         places.truncate(limit);
     }
-    for (place, shard) in places {
-        found.lines.extend(line(&shard, place.0.session)?.map(|line| (place, line)));
+    for (place, shard, source) in places {
+        found.lines.extend(line(&shard, place.0, source)?.map(|line| (place, line)));
     }
     Ok(found)
 }
