@@ -305,7 +305,7 @@ test('Resolved keeps a chat whose visitor has returned', async () => {
     await vi.advanceTimersByTimeAsync(5_000)
     expect(lists.state.entries.map(({ row }) => [row?.text, row?.earlier])).toEqual([['Thanks', { number: 1 }]])
   }
-  site.append('s1', { kind: 'message', from: { kind: 'visitor' }, text: 'Me again', conversation: 2 })
+  site.append('s1', { kind: 'message', from: { kind: 'visitor', id: 'v1' }, text: 'Me again', conversation: 2 })
   await expectUnchanged()
   site.append('s1', { kind: 'assigned', agent: 'a2' })
   await expectUnchanged()
