@@ -1,1 +1,0 @@
-import{t as e}from"./modal-C0Mrs6NV.js";import{t}from"./picker-3emYCtzZ.js";import{Gt as n,jr as r}from"./console-BSb8s7Np.js";function i(e){let i=n(),a=e=>{let t=i.state.dialog;e.pick(),!e.staysOpen&&i.state.dialog===t&&i.open(null)};return r(t,{...e,onPick:a,onClose:()=>i.open(null)})}function a(t){let i=n();return r(e,{...t,onClose:()=>i.open(null)})}export{i as n,a as t};

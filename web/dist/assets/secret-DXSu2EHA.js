@@ -1,1 +1,0 @@
-import{t as e}from"./code-DLY93FmJ.js";import{t}from"./sheet-CvBRONrz.js";import{at as n,q as r}from"./admin-Cl2AU3i1.js";function i({title:i,description:a,secret:o,onClose:s}){let c=r();return n(t,{title:c(i),onClose:s,children:[n(`p`,{children:c(a)}),n(e,{text:o,label:c(i)}),n(`p`,{class:`hint`,children:c(`common.shown_once`)})]})}export{i as t};

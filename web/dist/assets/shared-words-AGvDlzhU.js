@@ -1,1 +1,0 @@
-import{ut as e}from"./admin-Cl2AU3i1.js";var t=()=>e();export{t};

@@ -1,0 +1,1 @@
+import{ut as e}from"./admin-BBo25xdO.js";var t=()=>e();export{t};
