@@ -6,6 +6,9 @@ import { openWidget, TestSite, WITHIN_MS, writeInWidget } from './test-site.ts'
 
 const site = new TestSite()
 const TEXTS = ['one', 'two', 'three', 'four', 'five']
+/** One message in two seconds. A busy machine can take a second to type one, and would never exceed a higher limit. */
+const SENDS_PER_MINUTE = 30
+const ALL_SENT = { timeout: 40_000 }
 
 beforeAll(async () => {
   await site.start()
@@ -53,20 +56,20 @@ async function startChat(text: string) {
 }
 
 test("a visitor's rate-limited messages arrive once and in order", async () => {
-  limit('visitor_sends', 120, 1)
+  limit('visitor_sends', SENDS_PER_MINUTE, 1)
   const { page, panel, session, frames } = await startChat('Hello')
   for (const text of TEXTS) await writeInWidget(panel, text)
   const texts = async () => {
     const { events } = await site.api<{ events: { text?: string }[] }>('GET', `conversations/${session}/events`)
     return events.flatMap(({ text }) => text ?? [])
   }
-  await expect.poll(texts).toEqual(['Hello', ...TEXTS])
+  await expect.poll(texts, ALL_SENT).toEqual(['Hello', ...TEXTS])
   expect(frames.join()).toContain('rate_limited')
   await page.context().close()
 })
 
 test("an agent's rate-limited replies arrive once and in order", async () => {
-  limit('agent_sends', 60, 1)
+  limit('agent_sends', SENDS_PER_MINUTE, 1)
   const page = await site.logIn()
   const { session } = await site.customer('Ann')
   let refusals = 0
@@ -80,7 +83,7 @@ test("an agent's rate-limited replies arrive once and in order", async () => {
     await field.fill(text)
     await field.press('Enter')
   }
-  await expect.poll(() => site.sentTo(session)).toEqual(TEXTS.map(text => `message: ${text}`))
+  await expect.poll(() => site.sentTo(session), ALL_SENT).toEqual(TEXTS.map(text => `message: ${text}`))
   expect(refusals).toBeGreaterThan(0)
   expect(refusals).toBeLessThanOrEqual(2 * TEXTS.length)
   await page.context().close()
