@@ -13,7 +13,7 @@ type Counts = Map<string, number>
 const QUESTIONS = 5
 /** The requests that repeat with time, and not with each conversation. Tests in `console/desk/` check those. */
 const PERIODIC =
-  /^frame ping$|^GET \/v1\/(inbox|desk|agents|labels|attributes|me|sla|end-to-end|search|mailboxes|knowledge|visitors\/online)$/
+  /^frame ping$|^GET \/v1\/(inbox|desk|agents|labels|attributes|me|sla|end-to-end|search|mailboxes|knowledge|tickets|visitors\/online)$/
 /** The console asks for suggested replies only on a site with a knowledge base, which the benchmark's site lacks. */
 const SUGGESTIONS = 'POST /v1/conversations/{session}/suggestions'
 /** The console combines requests that are due within moments, and polls a visitor's presence. */
