@@ -1,4 +1,3 @@
-import { createContext } from 'preact'
 import { guide, type HelpTarget } from '../ui/manual.ts'
 
 /** Each section's place in the manual, by section ID. A section that is missing here does not compile. */
@@ -13,10 +12,10 @@ export const helpBySection = {
   automations: guide('team-lead', 'automate-routine-work', '自动处理日常工作'),
   routing: guide('team-lead', 'route-conversations', '分配对话'),
   sla: guide('team-lead', 'set-response-time-targets', '设置响应时限'),
+  hours: guide('team-lead', 'set-business-hours', '设置工作时间'),
   triggers: guide('team-lead', 'greet-visitors-with-a-trigger', '用触发器主动问候访客'),
   macros: guide('team-lead', 'add-a-macro', '添加快捷操作'),
   'sign-in': guide('team-lead', 'require-a-second-factor', '要求两步验证'),
-  visitors: guide('retention', 'export-a-customers-data', '导出客户的数据'),
   retention: guide('retention', 'set-a-retention-period', '设置保留时长'),
   encryption: guide('end-to-end'),
   blocklist: guide('team-lead', 'block-words-and-ip-ranges', '屏蔽关键词和-ip-段'),
@@ -30,6 +29,7 @@ export const helpBySection = {
   canned: guide('team-lead', 'add-a-canned-reply', '添加快捷回复'),
   labels: guide('team-lead', 'create-a-label', '创建标签'),
   attributes: guide('team-lead', 'create-an-attribute', '创建属性'),
+  'attributes/customer': guide('team-lead', 'create-an-attribute', '创建属性'),
   import: guide('import'),
   reports: guide('team-lead', 'view-reports', '查看报表'),
   experiments: guide('team-lead', 'run-an-experiment', '开展实验'),
@@ -39,6 +39,3 @@ export const helpBySection = {
   identity: guide('team-lead', 'verify-signed-in-visitors', '验证已登录访客的身份'),
   api: { en: 'guides/integrate.md' },
 } satisfies Record<string, HelpTarget>
-
-/** The open section's place in the manual. */
-export const HelpContext = createContext<HelpTarget | null>(null)

@@ -7,7 +7,5 @@ export const external =
 export const grip = 'M6.9 5h.6M6.9 10h.6M6.9 15h.6M12.5 5h.6M12.5 10h.6M12.5 15h.6'
 export const link =
   'M8.4 11.6a3 3 0 0 0 4.3 0l3-3a3 3 0 0 0-4.3-4.3l-1 1M11.6 8.4a3 3 0 0 0-4.3 0l-3 3a3 3 0 0 0 4.3 4.3l1-1'
-export const robot =
-  'M6 6.6h8A2.4 2.4 0 0 1 16.4 9v5a2.4 2.4 0 0 1-2.4 2.4H6A2.4 2.4 0 0 1 3.6 14V9A2.4 2.4 0 0 1 6 6.6ZM10 6.6V3.4M7.6 10.6v1.6M12.4 10.6v1.6'
 export const arrowUp = 'M10 16V4.4M5 9.2l5-5 5 5'
 export const arrowDown = 'M10 4v11.6M5 10.8l5 5 5-5'

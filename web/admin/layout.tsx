@@ -8,29 +8,30 @@ import { close, desk } from '../ui/icons.ts'
 import { MenuItem, MenuRoot } from '../ui/menu.tsx'
 import { currentTheme, toggleTheme } from '../ui/theme.ts'
 import { ConfirmDialog } from './components/confirm-dialog.tsx'
-import { EmptyState } from './components/section.tsx'
-import { HelpContext } from './help.ts'
+import { EmptyState, PageActionsContext, Skeleton } from './components/section.tsx'
 import { external } from './icons.ts'
 import { Onboarding } from './onboarding.tsx'
-import { groupsFor, sections } from './sections.ts'
+import { PageHeader } from './page-header.tsx'
+import { type Group, groupsFor, type Page } from './sections.ts'
 import { SearchButton, SettingSearch } from './setting-search.tsx'
 import { useSite } from './site/use-site.ts'
 import { useHashRoute } from './use-hash-route.ts'
 import { useWords } from './words.ts'
 
-/** A role with more pages than this gets collapsed groups, so that every group is visible without scrolling. */
-const EXPANDED_SECTIONS_MAX = 12
 /** The widths at which admin.css turns the navigation into a menu. */
 const PHONE = '(max-width: 700px)'
 
-/** The navigation and the open section. */
+/** The navigation and the open page. */
 export function Layout() {
   const t = useWords()
   const sectionId = useHashRoute()
   const [isMenuOpen, setMenuOpen] = useState(false)
   const [isSearchOpen, setSearchOpen] = useState(false)
   const main = useRef<HTMLElement>(null)
-  const section = sections.find(({ id }) => id === sectionId)
+  const [actions, setActions] = useState<HTMLElement | null>(null)
+  const groups = groupsFor(useSite().role)
+  const page = groups.flatMap(({ pages }) => pages).find(({ sections }) => sections.some(({ id }) => id === sectionId))
+  const section = page?.sections.find(({ id }) => id === sectionId)
   useEffect(() => {
     setMenuOpen(false)
     main.current?.scrollTo(0, 0)
@@ -46,7 +47,7 @@ export function Layout() {
     phone.addEventListener('change', closeMenu)
     return () => phone.removeEventListener('change', closeMenu)
   }, [])
-  if (!section) return null
+  if (!page || !section) return null
   return (
     <div class={`admin ${isMenuOpen ? 'has-menu' : ''}`}>
       <header class="topbar">
@@ -59,18 +60,24 @@ export function Layout() {
         >
           <Icon path={isMenuOpen ? close : menu} />
         </button>
-        <span class="truncate">{t(section.name)}</span>
+        <span class="truncate">{t(page.name)}</span>
       </header>
       {/* The open menu replaces the page, so it becomes the main content. */}
       <div class="admin-menu" role={isMenuOpen ? 'main' : undefined}>
         {isMenuOpen && <h1 class="sr-only">{t('admin.title')}</h1>}
-        <Navigation sectionId={sectionId} onPick={() => setMenuOpen(false)} onSearch={() => setSearchOpen(true)} />
+        <Navigation
+          groups={groups}
+          current={page}
+          onPick={() => setMenuOpen(false)}
+          onSearch={() => setSearchOpen(true)}
+        />
       </div>
-      <main class="pane" ref={main} aria-label={t(section.name)}>
+      <main class="pane" ref={main} aria-label={t(page.name)}>
         <Onboarding section={sectionId} />
-        <HelpContext.Provider value={section.help}>
-          <section.View key={section.id} failed={<LoadFailure />} />
-        </HelpContext.Provider>
+        <PageHeader page={page} section={section} actionsRef={setActions} />
+        <PageActionsContext.Provider value={actions}>
+          <section.View key={section.id} until={<Skeleton />} failed={<LoadFailure />} />
+        </PageActionsContext.Provider>
       </main>
       <SettingSearch isOpen={isSearchOpen} setOpen={setSearchOpen} />
       <ConfirmDialog page={sectionId} />
@@ -92,17 +99,40 @@ function LoadFailure() {
   )
 }
 
-function Navigation({ sectionId, onPick, onSearch }: { sectionId: string; onPick: () => void; onSearch: () => void }) {
+interface NavigationProps {
+  groups: readonly Group[]
+  current: Page
+  onPick: () => void
+  onSearch: () => void
+}
+
+function Navigation({ groups, current, onPick, onSearch }: NavigationProps) {
   const t = useWords()
   const site = useSite()
   const nav = useRef<HTMLElement>(null)
-  const groups = groupsFor(site.role)
-  const isShort = groups.flatMap(group => group.sections).length <= EXPANDED_SECTIONS_MAX
+  useLayoutEffect(() => {
+    // In a short window the groups start collapsed, so that each one is visible without scrolling.
+    const list = nav.current
+    if (list && list.scrollHeight > list.clientHeight)
+      for (const group of list.querySelectorAll('details')) group.open = false
+  }, [])
   useLayoutEffect(() => {
     const link = nav.current?.querySelector('[aria-current]')
     link?.closest('details')?.setAttribute('open', '')
     link?.scrollIntoView({ block: 'nearest' })
-  }, [sectionId])
+  }, [current.name])
+  const linkTo = (page: Page, icon?: string) => (
+    <a
+      key={page.name}
+      href={`#${page.sections[0].id}`}
+      class={`nav-item ${icon ? 'top-level' : ''} ${page === current ? 'active' : ''}`}
+      aria-current={page === current ? 'page' : undefined}
+      onClick={onPick}
+    >
+      {icon && <Icon path={icon} size={16} />}
+      <span>{t(page.name)}</span>
+    </a>
+  )
   const signOut = async () => {
     const n = await countDrafts(await openStore(), accountKey(site.account))
     const question = {
@@ -146,27 +176,21 @@ function Navigation({ sectionId, onPick, onSearch }: { sectionId: string; onPick
         <Icon path={external} size={16} />
         <span>{t('admin.open_console')}</span>
       </a>
-      {groups.map(group => (
-        <details key={group.name} class="nav-group" open={isShort}>
-          <summary>
-            <h2>
-              <Icon path={group.icon} size={16} />
-              {t(group.name)}
-            </h2>
-          </summary>
-          {group.sections.map(({ id, name }) => (
-            <a
-              key={id}
-              href={`#${id}`}
-              class={`nav-item ${id === sectionId ? 'active' : ''}`}
-              aria-current={id === sectionId ? 'page' : undefined}
-              onClick={onPick}
-            >
-              <span>{t(name)}</span>
-            </a>
-          ))}
-        </details>
-      ))}
+      {groups.map(({ name, icon, pages }) =>
+        name ? (
+          <details key={name} class="nav-group" open>
+            <summary>
+              <h2>
+                <Icon path={icon} size={16} />
+                {t(name)}
+              </h2>
+            </summary>
+            {pages.map(page => linkTo(page))}
+          </details>
+        ) : (
+          pages.map(page => linkTo(page, icon))
+        ),
+      )}
     </nav>
   )
 }

@@ -25,6 +25,7 @@ const PAGES: Record<string, readonly string[]> = {
   teams: ['GET /v1/desk', 'PUT /v1/teams/{team}', 'DELETE /v1/teams/{team}'],
   'sign-in': ['GET /v1/sign-in', 'PUT /v1/sign-in'],
   routing: ['GET /v1/rules', 'PUT /v1/rules', 'POST /v1/rules/dry-run'],
+  hours: ['GET /v1/rules', 'PUT /v1/rules'],
   sla: ['GET /v1/sla', 'PUT /v1/sla'],
   bots: [
     ...['GET /v1/bots', 'PUT /v1/bots/{name}', 'DELETE /v1/bots/{name}', 'POST /v1/bots/{name}/test'],
@@ -61,6 +62,7 @@ const PAGES: Record<string, readonly string[]> = {
   macros: ['GET /v1/macros', 'PUT /v1/macros/{name}', 'DELETE /v1/macros/{name}'],
   labels: ['GET /v1/labels', 'PUT /v1/labels/{label}', 'DELETE /v1/labels/{label}'],
   attributes: ['GET /v1/attributes', 'PUT /v1/attributes/{whose}/{name}', 'DELETE /v1/attributes/{whose}/{name}'],
+  'attributes/customer': ['GET /v1/attributes'],
   webhooks: [
     ...['GET /v1/webhooks', 'GET /v1/webhooks/{name}', 'PUT /v1/webhooks/{name}', 'DELETE /v1/webhooks/{name}'],
     ...['POST /v1/webhooks/{name}/secret', 'GET /v1/webhooks/{name}/dead', 'POST /v1/webhooks/{name}/replay'],
@@ -81,10 +83,6 @@ const PAGES: Record<string, readonly string[]> = {
     ...['POST /v1/mail/queue/{session}/{number}/retry', 'DELETE /v1/mail/queue/{session}/{number}'],
   ],
   retention: ['GET /v1/settings', 'PUT /v1/settings', 'GET /v1/storage'],
-  visitors: [
-    ...['GET /v1/customers', 'GET /v1/customers/{session}/export/zip'],
-    ...['GET /v1/customers/{session}/erasure', 'DELETE /v1/customers/{session}'],
-  ],
   blocklist: ['GET /v1/blocklist', 'PUT /v1/blocklist/{name}', 'DELETE /v1/blocklist/{name}'],
   encryption: ['* /v1/end-to-end*'],
   import: ['GET /v1/imports'],
@@ -117,8 +115,8 @@ const NO_PAGE: Record<string, readonly string[]> = {
   'custom bots send their answers': ['POST /v1/conversations/{session}/answers'],
   'other systems create tickets': ['POST /v1/tickets'],
   'other systems read the event stream': ['GET /v1/events'],
-  'the page erases one visitor at a time, to prevent accidental bulk erasure': ['POST /v1/visitors/erase'],
-  'the page exports and erases the whole customer': [
+  'the console erases one visitor at a time, to prevent accidental bulk erasure': ['POST /v1/visitors/erase'],
+  'the console exports and erases the whole customer': [
     'GET /v1/visitors/{visitor}/export*',
     'DELETE /v1/visitors/{visitor}',
   ],

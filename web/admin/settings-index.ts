@@ -32,11 +32,8 @@ export const settingsBySection: Readonly<Record<string, readonly Setting[]>> = {
   people: ['teammate.invite', ['csv.people', 'csv.import']],
   teams: [['team.new_title', 'team.new']],
   'sign-in': ['auth.require', 'auth.sso', 'retention.idle_timeout', 'retention.session_lifetime'],
-  routing: [
-    'routing.title',
-    'routing_test.title',
-    'routing.ticket_capacity',
-    'hours.title',
+  routing: ['routing_test.title', 'routing.ticket_capacity'],
+  hours: [
     ['hours.time_zone', 'hours.title'],
     ['hours.holidays', 'hours.title'],
   ],

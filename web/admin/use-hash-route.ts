@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { sectionForHash } from './sections.ts'
+import { CUSTOMERS_URL, sectionForHash } from './sections.ts'
 import { useSite } from './site/use-site.ts'
 import { useWords } from './words.ts'
 
@@ -7,7 +7,11 @@ import { useWords } from './words.ts'
 export function useHashRoute(): string {
   const site = useSite()
   const t = useWords()
-  const read = () => sectionForHash(location.hash, site.role)
+  const read = () => {
+    // Release 0.5.0 exported and erased customers at this address.
+    if (location.hash === '#visitors') location.replace(CUSTOMERS_URL)
+    return sectionForHash(location.hash, site.role)
+  }
   const [section, setSection] = useState(read)
   const currentId = useRef(section)
   useEffect(() => {

@@ -271,6 +271,7 @@ export const COMMANDS: readonly Command[] = [
   viewCommand('inbox.snoozed', moon, 'g s', 'snoozed'),
   viewCommand('inbox.pending', clock, 'g p', 'pending'),
   viewCommand('inbox.all', layers, 'g a', 'all'),
+  viewCommand('inbox.resolved', check, 'g e', 'resolved'),
   viewCommand('inbox.ratings', star, 'g r', 'ratings'),
   viewCommand('inbox.visitors', globe, 'g v', 'visitors'),
   { name: 'inbox.filtered-emails', icon: filter, key: 'g f', group: 'go', run: s => s.openPage('filtered-emails') },

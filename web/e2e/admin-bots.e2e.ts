@@ -175,7 +175,7 @@ test('a link opens an entry, and visitors get its new answer', async () => {
 })
 
 test('a phrasing that another entry already uses triggers a warning', async () => {
-  await openAdminPage(admin, 'Knowledge base')
+  await openAdminPage(admin, 'Help center')
   await click('New entry')
   await dialog().getByLabel('Title').fill('Cards')
   await dialog().getByLabel('Phrasings').fill('do you accept credit cards')
@@ -282,7 +282,7 @@ test('a large knowledge base is paged and searched', async () => {
 
 test("an LLM's key is kept until it is removed, and a bot can select the LLM", async () => {
   const saved = async () => (await site.api<{ connectors: object[] }>('GET', 'connectors')).connectors
-  await openAdminPage(admin, 'LLMs')
+  await openAdminPage(admin, 'AI models')
   await click('Connect an LLM')
   await dialog().getByLabel('Name').fill('main')
   await dialog().getByLabel('Endpoint URL').fill('https://llm.example/v1')
@@ -304,7 +304,7 @@ test("an LLM's key is kept until it is removed, and a bot can select the LLM", a
   await dialog().getByText('LLM', { exact: true }).click()
   await dialog().getByLabel('LLM to use').selectOption('main')
   await submit()
-  await openAdminPage(admin, 'LLMs')
+  await openAdminPage(admin, 'AI models')
   await admin.getByText('Used by Shop assistant').waitFor()
   expect(errors).toEqual([])
 })

@@ -82,28 +82,6 @@ test("a removed team's rule has a warning, and does not pass to the next new tea
   await admin.getByRole('listitem').filter({ hasText: 'Removed team' }).getByText('Has warnings').waitFor()
 })
 
-test("a customer's export has private notes only on request", async () => {
-  const { session } = await site.customer('Rosa')
-  await site.api('POST', `conversations/${session}/events`, { note: { text: 'Pays late' } })
-  await openAdminPage(admin, 'Export or erase a customer')
-  await admin.getByLabel('Customer', { exact: true }).fill('Rosa')
-  await expect
-    .poll(async () => {
-      await admin.getByLabel('Customer', { exact: true }).press('Enter')
-      return admin.getByRole('button', { name: 'Export' }).count()
-    })
-    .toBe(1)
-  const exported = async () => {
-    const [file] = await Promise.all([admin.waitForEvent('download'), click('Export')])
-    return readExport(await file.path())
-  }
-  const withoutNotes = await exported()
-  expect(withoutNotes).toContain('Hello')
-  expect(withoutNotes).not.toContain('Pays late')
-  await admin.getByRole('switch', { name: 'Include private notes' }).click()
-  expect(await exported()).toContain('Pays late')
-})
-
 test("the console's export has private notes only on request", async () => {
   const { session } = await site.customer('Ruth')
   await site.api('POST', `conversations/${session}/events`, { note: { text: 'Pays late' } })

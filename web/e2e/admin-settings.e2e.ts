@@ -22,7 +22,7 @@ afterAll(async () => {
   smtp?.stop()
 })
 
-const follow = (name: string) => openAdminPage(admin, name)
+const follow = (name: string, tab?: string) => openAdminPage(admin, name, tab)
 const click = (name: string) => admin.getByRole('button', { name, exact: true }).click()
 const field = (name: string) => admin.getByLabel(name, { exact: true })
 
@@ -64,7 +64,7 @@ test('logo, bubble, branding and a German greeting reach the preview and the wid
 })
 
 test('the chat link opens the chat, and the QR code contains it', async () => {
-  await follow('Chat link')
+  await follow('Chat widget', 'Chat link')
   await admin.getByRole('heading', { name: 'QR code' }).waitFor()
   await field('Language').selectOption('de')
   const link = await admin.locator('pre').innerText()
@@ -148,7 +148,7 @@ test("a switch hides the team's pictures in the widget", async () => {
     return panel.locator('.avatars').count()
   }
   expect(await countAvatarGroups({ agents: [{ name: 'Olga' }] })).toBe(1)
-  await follow('Widget appearance')
+  await follow('Chat widget')
   await admin.getByRole('switch', { name: 'Show your teammates before a chat starts' }).click()
   await click('Publish')
   expect(await countAvatarGroups({ appearance: { hide_agents: true } })).toBe(0)
@@ -208,7 +208,7 @@ test("the console's sidebar opens the reports, and a page whose code fails to lo
   await page.getByRole('link', { name: 'Reports', exact: true }).click()
   await page.getByRole('heading', { level: 1, name: 'Reports' }).waitFor()
   await page.route('**/assets/*.js', route => route.abort())
-  await openAdminPage(page, 'Import history')
+  await openAdminPage(page, 'Data', 'Import')
   await page.getByText("Couldn't load this page").waitFor()
   await page.unrouteAll()
   await page.reload()
@@ -216,7 +216,7 @@ test("the console's sidebar opens the reports, and a page whose code fails to lo
 })
 
 test('a trigger is saved from an example', async () => {
-  await follow('Triggers')
+  await follow('Rules', 'Proactive messages')
   await admin.getByRole('button', { name: 'Checkout help' }).click()
   await saveDialog(admin)
   expect(await site.api('GET', 'triggers')).toMatchObject({
@@ -231,7 +231,7 @@ test("WeChat's verification file is served, and an app's origin is allowed", asy
       .locator('input[type=file]')
       .setInputFiles({ name, mimeType: 'text/plain', buffer: Buffer.from(`${content}\n`) })
   const served = () => fetch(`${site.base}a1B2c3D4e5.txt`)
-  await follow('Chat link')
+  await follow('Chat widget', 'Chat link')
   await admin.getByRole('button', { name: 'Upload verification file' }).waitFor()
   await upload('robots.txt')
   await admin.getByText('Choose the .txt file from WeChat').waitFor()
@@ -242,7 +242,7 @@ test("WeChat's verification file is served, and an app's origin is allowed", asy
   await admin.getByRole('alertdialog').or(admin.getByRole('dialog')).getByRole('button', { name: 'Remove' }).click()
   await expect.poll(async () => (await served()).status).toBe(404)
 
-  await follow('Installation')
+  await follow('Chat widget', 'Install')
   await field('Allowed origins').fill('capacitor://localhost\nionic://localhost')
   await click('Save')
   await expect

@@ -22,7 +22,7 @@ beforeAll(async () => {
   await page.getByLabel('Username').fill('fern')
   await page.getByLabel('Password').fill(PASSWORD)
   await page.keyboard.press('Enter')
-  await page.getByRole('heading', { name: 'Appearance' }).waitFor()
+  await page.getByRole('heading', { name: 'Chat widget' }).waitFor()
 })
 
 afterAll(async () => {
@@ -32,7 +32,7 @@ afterAll(async () => {
 
 const get = async (path: string) =>
   (await fetch(`${base}v1/${path}`, { headers: { Authorization: `Bearer ${token}` } })).json()
-const open = (name: string) => openAdminPage(page, name)
+const open = (name: string, tab?: string) => openAdminPage(page, name, tab)
 const button = (name: string | RegExp) => page.getByRole('button', { name, exact: true })
 const dialog = () => page.getByRole('dialog').last()
 const waitForSave = () => until('the dialog closes', 10_000, async () => (await page.getByRole('dialog').count()) === 0)
@@ -52,9 +52,9 @@ test('visitors see the appearance once it is published', async () => {
   await expect.poll(() => get('appearance')).toMatchObject({ name: 'Pinemoss', color: '#a8431f' })
 })
 
-test('leaving with unsaved changes asks first', async () => {
+test('leaving with unsaved changes asks first, also for another tab', async () => {
   await page.getByLabel('Greeting').fill('Not published')
-  await open('Teammates')
+  await page.getByRole('link', { name: 'Install', exact: true }).click()
   await button('Keep editing').click()
   await expect.poll(() => page.getByLabel('Greeting').inputValue()).toBe('Not published')
   await open('Teammates')
@@ -95,7 +95,7 @@ test('an invited teammate sets a password and reaches the console', async () => 
 })
 
 test('rules can be reordered, and a concurrent change is not overwritten', async () => {
-  await open('Routing and hours')
+  await open('Rules', 'Routing')
   for (const language of ['zh', 'de']) {
     await button('New rule').click()
     await dialog().getByLabel('Field', { exact: true }).selectOption('Language')
@@ -127,7 +127,7 @@ test('rules can be reordered, and a concurrent change is not overwritten', async
 })
 
 test('the routing test shows which rule and team match', async () => {
-  await open('Routing and hours')
+  await open('Rules', 'Routing')
   await page.getByLabel('Language', { exact: true }).fill('de')
   await button('Run test').click()
   await page.getByText('Rule 1 matches.').waitFor()
@@ -138,6 +138,7 @@ test('the routing test shows which rule and team match', async () => {
 })
 
 test('business hours can be set', async () => {
+  await open('SLA', 'Business hours')
   await button('Set business hours').click()
   await dialog().getByLabel('Time zone').fill('Asia/Shanghai')
   await dialog().getByRole('button', { name: 'Save' }).click()
@@ -146,7 +147,7 @@ test('business hours can be set', async () => {
 })
 
 test('canned replies can be imported from a spreadsheet', async () => {
-  await open('Canned replies')
+  await open('Replies and macros')
   await button('Import').click()
   const text = 'Replies\r\nText;Shortcut\r\n"Schöne Grüße; bis bald";hi\r\n;;\r\nNo shortcut;\r\n'
   const file = { name: 'replies.csv', mimeType: 'text/csv', buffer: Buffer.from(text, 'latin1') }
@@ -163,26 +164,26 @@ test('canned replies can be imported from a spreadsheet', async () => {
 })
 
 test('triggers, macros, labels and attributes can be created', async () => {
-  await open('Triggers')
+  await open('Rules', 'Proactive messages')
   await button('New trigger').click()
   await dialog().getByLabel('Name', { exact: true }).fill('Shoes')
   await dialog().getByLabel('Message').fill('Which size?')
   await dialog().getByLabel('Page URLs').fill('*/shoes')
   await button('Save').click()
   await waitForSave()
-  await open('Macros')
+  await open('Replies and macros', 'Macros')
   await button('New macro').click()
   await dialog().getByLabel('Name', { exact: true }).fill('solved')
   await dialog().getByRole('textbox', { name: 'Reply' }).fill('Goodbye!')
   await button('Save').click()
   await waitForSave()
-  await open('Labels')
+  await open('Fields and labels', 'Labels')
   await button('New label').click()
   await dialog().getByLabel('Name', { exact: true }).fill('refund')
   await button('Save').click()
   await waitForSave()
-  await open('Attributes')
-  await button('New attribute').click()
+  await open('Fields and labels', 'Customer')
+  await button('New field').click()
   await dialog().getByLabel('Name', { exact: true }).fill('plan')
   await button('Save').click()
   await waitForSave()
@@ -216,7 +217,7 @@ test('editing a macro keeps its transfer to an agent', async () => {
 })
 
 test('keys are shown once, and can be revoked', async () => {
-  await open('API keys')
+  await open('API')
   await button('New key').click()
   await dialog().getByLabel('Name', { exact: true }).fill('crm')
   await button('Create').click()
@@ -244,7 +245,7 @@ test('the search opens a page by keyword, and sign-in durations keep other setti
   const before = await get('settings')
   await page.keyboard.press('Control+k')
   await page.getByRole('combobox', { name: 'Search settings' }).fill('2FA')
-  await page.getByRole('option', { name: 'Sign-in and 2FA' }).first().click()
+  await page.getByRole('option', { name: 'Sign-in' }).first().click()
   await page.locator('section', { hasText: 'Sign-in duration' }).getByRole('button', { name: 'Edit' }).click()
   await dialog().getByLabel('Sign out inactive teammates').fill('9')
   await dialog().getByRole('button', { name: 'Save' }).click()
@@ -253,15 +254,7 @@ test('the search opens a page by keyword, and sign-in durations keep other setti
 })
 
 test('all other pages load without errors', async () => {
-  for (const name of [
-    'Email',
-    'Messaging apps',
-    'Audit log',
-    'Data retention',
-    'Export or erase a customer',
-    'Blocklist',
-    'Reports',
-  ]) {
+  for (const name of ['Email', 'Messaging apps', 'Audit log', 'Data', 'Blocklist', 'Reports']) {
     await open(name)
     await page.getByRole('heading', { level: 1, name, exact: true }).waitFor()
     await until(`${name} is loaded`, 10_000, async () => (await page.locator('.skeleton').count()) === 0)

@@ -4,6 +4,7 @@ import type { FrameLocator, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { InboxPage } from '../api/types.ts'
 import type { SessionEvent } from '../protocol/frames.ts'
+import { openView } from './browser.ts'
 import { until } from './cluster.ts'
 import { replyField } from './desk.ts'
 import { MockLlm } from './mock-llm.ts'
@@ -73,8 +74,6 @@ async function visitorAsks(text: string): Promise<FrameLocator> {
 
 /** A bot's complete answers. Agents' messages are Markdown too, and have the class `text`. */
 const answers = (widget: FrameLocator) => widget.locator('.message:not(.is-streaming) .markdown:not(.text)')
-const openView = (name: string) =>
-  agent.getByRole('navigation', { name: 'Views' }).getByRole('button', { name }).click()
 const firstRow = () => agent.locator('.options .row:not(.done)').first()
 
 async function newestBotSession(): Promise<string> {
@@ -108,7 +107,7 @@ test('a visitor gets an answer, and no agent is involved', async () => {
   await first.getByRole('heading', { name: 'Tent helper' }).waitFor()
   expect(await first.locator('.queue').count()).toBe(0)
 
-  await openView('With bot')
+  await openView(agent, 'With bot')
   await firstRow().click()
   await agent.getByText('The bot Tent helper is answering.').waitFor()
   expect(await agent.locator('.note').count()).toBe(0)
@@ -174,7 +173,7 @@ test('"Talk to a person" leads to the queue, and a suggested reply answers the v
   await widget.getByRole('button', { name: 'Talk to a person' }).click()
   await widget.getByText("We're away right now").waitFor()
 
-  await openView('Queue')
+  await openView(agent, 'Queue')
   await firstRow().click()
   await agent.getByText('The visitor asked for a person').waitFor()
   await agent.getByRole('button', { name: 'Assign to me' }).click()

@@ -71,10 +71,25 @@ export async function openPage(context: BrowserContext): Promise<{ page: Page; e
   return { page, errors }
 }
 
-/** Opens an admin page from the navigation, and first its group if that is collapsed. */
-export async function openAdminPage(page: Page, name: string): Promise<void> {
-  const link = page.getByRole('link', { name, exact: true, includeHidden: true })
-  const group = page.locator('.nav-group', { has: link })
-  if ((await group.getAttribute('open')) === null) await group.locator('summary').click()
-  await group.locator(link).click()
+/** Opens an admin page from the navigation, first expanding its group if necessary, and then one of its tabs. */
+export async function openAdminPage(page: Page, name: string, tab?: string): Promise<void> {
+  const named = page.getByRole('link', { name, exact: true, includeHidden: true })
+  const link = page.locator('.admin-menu').locator(named)
+  await link.waitFor({ state: 'attached' })
+  const collapsed = page.locator('.nav-group:not([open])', { has: named })
+  if (await collapsed.count()) await collapsed.locator('summary').click()
+  await link.click()
+  if (!tab) return
+  const tabLink = page.locator('.page-tabs').getByRole('link', { name: tab, exact: true })
+  await tabLink.click()
+  // Two tabs can have buttons of the same name.
+  await tabLink.and(page.locator('[aria-current]')).waitFor()
+}
+
+/** Opens an entry of the console's sidebar, whether or not it is under More. */
+export async function openView(page: Page, name: string): Promise<void> {
+  const sidebar = page.getByRole('navigation', { name: 'Views' })
+  const more = sidebar.getByRole('button', { name: 'More', exact: true })
+  if ((await more.getAttribute('aria-expanded')) === 'false') await more.click()
+  await sidebar.getByRole('button', { name }).click()
 }

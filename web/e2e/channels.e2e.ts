@@ -2,6 +2,7 @@
 import { createHmac } from 'node:crypto'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { openView } from './browser.ts'
 import { until } from './cluster.ts'
 import { replyField } from './desk.ts'
 import { MockWechat } from './mock-wechat.ts'
@@ -218,7 +219,7 @@ test('two topics are two tickets with cards, and a filtered email is released', 
   await card.getByText('kim@example.org').waitFor()
   expect(await card.count()).toBe(1)
 
-  await agent.getByRole('button', { name: 'Filtered', exact: true }).click()
+  await openView(agent, 'Filtered')
   const entry = agent.getByRole('article', { name: 'Price list' })
   await entry.getByText('Automatic email').waitFor()
   await entry.getByText('→ sales@shop.example').waitFor()

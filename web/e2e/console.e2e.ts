@@ -2,7 +2,7 @@
 // lists must match the API.
 import type { Browser, FrameLocator, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { launch, openPage } from './browser.ts'
+import { launch, openPage, openView } from './browser.ts'
 import { avoidMidnight, Cluster, until } from './cluster.ts'
 import { ConsoleHarness, replyField } from './desk.ts'
 import { TestProxy } from './proxy.ts'
@@ -220,7 +220,7 @@ test('a rating appears in the ratings list and in the report', async () => {
   await shop.getByRole('radio', { name: 'Good' }).check({ force: true })
   await shop.getByRole('textbox', { name: 'Anything to add?' }).fill('Quick')
   await shop.getByRole('button', { name: 'Send' }).first().click()
-  await page.getByRole('button', { name: 'Ratings' }).click()
+  await openView(page, 'Ratings')
   const row = page.getByRole('listbox', { name: 'Ratings' }).getByRole('option')
   await expect.poll(() => row.textContent()).toMatch(/“Quick”.*4 of 5/)
   const found = await until('the report counts it', 15_000, async () => {

@@ -53,7 +53,7 @@ test('a new user answers a visitor within two minutes', async () => {
   await page.getByRole('button', { name: 'Create site' }).click()
   await page.getByLabel('Name', { exact: true }).fill('Tents and more')
   await page.getByRole('link', { name: 'Next: Installation' }).click()
-  await page.getByRole('heading', { name: 'Install the chat widget' }).waitFor()
+  await page.locator('.page-tabs [aria-current]', { hasText: 'Install' }).waitFor()
   const snippet = await until('the snippet is shown', 10_000, async () =>
     (await page.locator('pre, textarea').allTextContents()).find(text => text.includes('widget.js')),
   )

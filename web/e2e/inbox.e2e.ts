@@ -3,6 +3,7 @@ import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { InboxPage } from '../api/types.ts'
 import { TestAgent } from './agent.ts'
+import { openView } from './browser.ts'
 import { SHARDED, until } from './cluster.ts'
 import { axe, axeViolations } from './screens.ts'
 import { type Customer, TestSite, WITHIN_MS } from './test-site.ts'
@@ -17,7 +18,6 @@ const eventually = <T>(read: () => T) => expect.poll(read)
 const row = ({ session }: Customer) => page.locator(`#row-${session}`)
 const hash = () => new URL(page.url()).hash
 const chimes = () => page.evaluate(() => Number(document.body.dataset.tones ?? 0) / 2)
-const openView = (name: string) => page.getByRole('navigation', { name: 'Views' }).getByRole('button', { name }).click()
 const listed = async (query: string) => (await site.api<InboxPage>('GET', `inbox?${query}`)).lines
 const assign = ({ session }: Customer, agent: string | undefined) =>
   site.api('POST', `conversations/${session}/transfer`, { agent })
@@ -50,7 +50,7 @@ afterAll(async () => {
 test('a transfer plays a chime, and the row shows the last message', async () => {
   wren.chat.send('My tent leaks')
   await eventually(async () => (await listed('state=open'))[0]?.unread).toBe(2)
-  await openView('Your inbox')
+  await openView(page, 'Your inbox')
   await eventually(async () => (await site.api<{ connected: boolean }>('GET', 'me/seat')).connected).toBe(true)
   await assign(wren, ids.fern)
   await row(wren).getByText('My tent leaks').waitFor()
@@ -61,8 +61,8 @@ test('a transfer plays a chime, and the row shows the last message', async () =>
 test('Back and Forward step through views and conversations', async () => {
   await row(wren).click()
   await page.getByRole('textbox', { name: /^Reply to / }).fill('One moment')
-  await openView('All open')
-  await openView('Snoozed')
+  await openView(page, 'All open')
+  await openView(page, 'Snoozed')
   for (const expected of [`#all/${wren.session}`, `#mine/${wren.session}`, '']) {
     await page.goBack()
     await expect.poll(hash).toBe(expected)
@@ -88,7 +88,7 @@ test('search lists the matching message, and customers by name', async () => {
 })
 
 test('a row keeps its preview through a snooze and its undo', async () => {
-  await openView('Your inbox')
+  await openView(page, 'Your inbox')
   await page.getByRole('main').getByRole('button', { name: 'Snooze' }).click()
   await page.getByRole('option', { name: 'In 1 hour' }).click()
   await eventually(async () => (await listed('state=snoozed')).length).toBe(1)
@@ -101,7 +101,7 @@ test('a supervisor labels and resolves queued conversations in bulk', async () =
   await site.customer('Ivy')
   const spam = [await site.customer('Spam 1'), await site.customer('Spam 2'), await site.customer('Spam 3')]
   const [first, second, third] = spam.map(row)
-  await openView('Queue')
+  await openView(page, 'Queue')
   await first?.locator('.check').click()
   await third?.click({ modifiers: ['Shift'] })
   await second?.click({ modifiers: ['Control'] })
@@ -121,7 +121,7 @@ test('a supervisor labels and resolves queued conversations in bulk', async () =
 
 test('undo returns a resolved conversation to an agent who is at capacity again', async () => {
   const next = await site.customer('Ash')
-  await openView('Your inbox')
+  await openView(page, 'Your inbox')
   await row(wren).click()
   await eventually(() => page.getByRole('textbox', { name: 'Reply to Wren' }).inputValue()).toBe('One moment')
   await page.getByRole('main').getByRole('button', { name: 'Resolve' }).click()
@@ -148,13 +148,13 @@ test('Alt+Arrow and the palette switch conversations without leaving the compose
 
 test('a supervisor assigns a queued conversation to a teammate who is at capacity', async () => {
   const oak = await site.customer('Oak')
-  await openView('Queue')
+  await openView(page, 'Queue')
   await row(oak).getByText('Unassigned').waitFor()
   await row(oak).locator('.dot').waitFor()
   await row(oak).click()
   await page.getByRole('main').getByRole('button', { name: 'Assign', exact: true }).click()
   await page.getByRole('option', { name: /alder.*at capacity/ }).click()
-  await openView('All open')
+  await openView(page, 'All open')
   await row(oak).locator('.row-details', { hasText: 'alder' }).waitFor()
   oak.chat.stop()
   await row(oak)
@@ -179,7 +179,7 @@ test('a missed SLA warns the agent and stays at risk until the reply', async () 
   await page.keyboard.press('Enter')
   await page.locator('.sla-warning').waitFor({ state: 'detached' })
   await page.getByText('No conversations are at risk').waitFor()
-  await openView('Your inbox')
+  await openView(page, 'Your inbox')
   await row(wren).getByText('You: It ships today').waitFor()
 })
 

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { resolve } from 'node:path'
 import type { FrameLocator, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { openAdminPage } from './browser.ts'
+import { openAdminPage, openView } from './browser.ts'
 import { removeDemoBot } from './demo-bot.ts'
 import { replyField } from './desk.ts'
 import { saveDialog, startConversation, TestSite, writeInWidget } from './test-site.ts'
@@ -146,7 +146,7 @@ test('a bot answers with a plug-in that uses its host, setting and secret', asyn
   const panel = await startConversation(await site.open('/'))
   await writeInWidget(panel, 'Where is order 48213?')
   await panel.getByRole('log').getByText('Status of order 48213: shipped').waitFor()
-  await agent.getByRole('button', { name: 'With bot' }).click()
+  await openView(agent, 'With bot')
   await agent.locator('.options .row', { hasText: '48213' }).click()
   await agent.locator('.bot-footer').getByText('Plug-in').waitFor()
 

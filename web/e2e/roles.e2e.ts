@@ -75,11 +75,8 @@ test('an invitation that fails leaves no account', async () => {
 })
 
 test.each([
-  [
-    'supervisor',
-    ['Rules', 'SLA', 'Triggers', 'Macros', 'Blocklist', 'Bots', 'Canned replies', 'Labels', 'Reports', 'Experiments'],
-  ],
-  ['viewer', ['Reports', 'Experiments']],
+  ['supervisor', ['Fields and labels', 'Replies and macros', 'Rules', 'SLA', 'Bots', 'Blocklist', 'Reports']],
+  ['viewer', ['Reports']],
 ] as const)('a %s gets the pages of that role, and each one loads', async (role, pages) => {
   await site.cluster.agent(role, role)
   const page = await site.logIn('/desk/admin/#people', role)
@@ -89,10 +86,13 @@ test.each([
   const refused: string[] = []
   page.on('response', response => response.status() === 403 && refused.push(response.url()))
   await page.reload()
-  for (const { id, name } of groupsFor(role).flatMap(({ sections }) => sections)) {
-    await page.goto(`${site.base}admin/#${id}`)
-    await page.getByRole('heading', { level: 1, name: String(WORDS[name]) }).waitFor()
-    await page.locator('.skeleton').first().waitFor({ state: 'detached' })
+  for (const { name, sections } of groupsFor(role).flatMap(group => group.pages)) {
+    for (const { id } of sections) {
+      await page.goto(`${site.base}admin/#${id}`)
+      await page.getByRole('heading', { level: 1, name: String(WORDS[name]) }).waitFor()
+      await page.locator(`[href="#${id}"][aria-current]`).first().waitFor()
+      await page.locator('.skeleton').first().waitFor({ state: 'detached' })
+    }
   }
   expect(refused).toEqual([])
 })

@@ -138,7 +138,7 @@ test('a webhook', async () => {
 })
 
 test('a retention period', async () => {
-  await openAdminPage(admin, 'Data retention')
+  await openAdminPage(admin, 'Data')
   await admin.getByLabel('Erase conversations after (days)').fill('90')
   await click('Save')
   await saveDialog(admin)

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Browser, FrameLocator, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { launch, openAdminPage } from './browser.ts'
+import { launch, openAdminPage, openView } from './browser.ts'
 import { Cluster, PASSWORD, until } from './cluster.ts'
 import { TestProxy } from './proxy.ts'
 import { openWidget } from './test-site.ts'
@@ -58,7 +58,7 @@ function visit(path: string, check: (page: Page) => Promise<unknown>): Promise<P
   })
 }
 
-const follow = (name: string) => openAdminPage(admin, name)
+const follow = (name: string, tab?: string) => openAdminPage(admin, name, tab)
 const click = (name: string) => admin.getByRole('button', { name, exact: true }).last().click()
 const field = (name: string) => admin.getByRole('dialog').getByLabel(name, { exact: true })
 const widget = (page: Page) => page.frameLocator('iframe')
@@ -110,7 +110,7 @@ test('the setup link leads to a named site and its install code', async () => {
 })
 
 test('a trigger greets a new visitor', async () => {
-  await follow('Triggers')
+  await follow('Rules', 'Proactive messages')
   await click('New trigger')
   await field('Name').fill('Sizes')
   await field('Message').fill('Need help with sizes?')
@@ -136,7 +136,7 @@ test('a rule routes visitors by their page', async () => {
   await field('Name').fill('Checkout')
   await field('Fern').check()
   await submit()
-  await follow('Routing and hours')
+  await follow('Rules', 'Routing')
   await click('New rule')
   await field('Value').fill('/cart')
   await field('Assign to').selectOption('Checkout')
@@ -146,7 +146,7 @@ test('a rule routes visitors by their page', async () => {
   await sendForm(widget(await visit('/cart', openForm)), 'A-1044', 'My card is declined')
   await row('Do you repair zippers?').waitFor()
   await consolePage.reload()
-  await consolePage.getByRole('navigation').first().getByText('Checkout').click()
+  await openView(consolePage, 'Checkout')
   await row('Do you repair zippers?').waitFor({ state: 'detached' })
   await row('My card is declined').waitFor()
   await expect.poll(() => consolePage.getByRole('option').count()).toBe(1)
@@ -159,7 +159,7 @@ test('an SLA flags the waiting visitors, and the report counts the breaches', as
   await click('Save')
   await admin.getByText('Saved').waitFor()
   await consolePage.reload()
-  await consolePage.getByRole('navigation').first().getByText('At risk').click()
+  await openView(consolePage, 'At risk')
   await row('Where is my tent?').waitFor()
   await until('the report has the breaches', WITHIN_MS, async () => {
     await follow('SLA')
@@ -170,7 +170,7 @@ test('an SLA flags the waiting visitors, and the report counts the breaches', as
 })
 
 test('outside business hours, visitors see when the team is back', async () => {
-  await follow('Routing and hours')
+  await follow('SLA', 'Business hours')
   await click('Set business hours')
   await field('Time zone').fill('UTC')
   // Tomorrow is a holiday too, in case the test runs at midnight.

@@ -1,6 +1,7 @@
 // Ticket ownership, the recipients of a reply, Change customer and Merge, on a real node.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { SiteResponse } from '../api/schemas.ts'
+import { openView } from './browser.ts'
 import { replyField } from './desk.ts'
 import { axe, axeViolations } from './screens.ts'
 import { SmtpServer } from './smtp.ts'
@@ -125,7 +126,7 @@ test('the ticket screen keeps room for the thread, and sends to the recipients o
   const { emails } = await site.api<SiteResponse<'ConversationEmails'>>('GET', `conversations/${session}/emails`)
   expect(emails.at(-1)).toMatchObject({ to: [{ address: 'ada@home.example' }], cc: [] })
   await agent.setViewportSize({ width: 1366, height: 768 })
-  await agent.getByRole('navigation', { name: 'Views' }).getByRole('button', { name: 'Resolved' }).click()
+  await openView(agent, 'Resolved')
   await agent.locator(`#row-${session}`).waitFor()
   await agent.context().close()
 })

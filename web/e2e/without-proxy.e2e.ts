@@ -2,7 +2,7 @@
 // pages is killed.
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { launch, openPage } from './browser.ts'
+import { launch, openPage, openView } from './browser.ts'
 import { Cluster, PASSWORD } from './cluster.ts'
 import { replyField } from './desk.ts'
 
@@ -69,7 +69,7 @@ test('visitor and agent fail over to another node and keep writing', async () =>
   await chat.getByText('ended', { exact: false }).first().waitFor()
   // The node that serves the pages' code is down, so these open only if they were preloaded.
   for (const name of ['Customers', 'Filtered']) {
-    await consolePage.getByRole('navigation', { name: 'Views' }).getByRole('button', { name, exact: true }).click()
+    await openView(consolePage, name)
     await consolePage.getByRole('main').getByRole('heading', { name, exact: true }).waitFor()
   }
 })

@@ -55,7 +55,7 @@ async function setCapacity(studio: Studio, admin: Page): Promise<void> {
 
 async function addRule(studio: Studio, admin: Page): Promise<void> {
   const dialog = admin.getByRole('dialog')
-  await openAdminPage(admin, studio.t('nav.routing'))
+  await openAdminPage(admin, studio.t('nav.rules'), studio.t('tab.routing'))
   await studio.click(admin, 'routing.new_rule')
   await studio.field(dialog, 'routing.field').selectOption('email')
   await studio.field(dialog, 'routing.operator').selectOption('contains')
@@ -70,14 +70,14 @@ async function addRule(studio: Studio, admin: Page): Promise<void> {
 
 async function addReplies(studio: Studio, admin: Page): Promise<void> {
   const dialog = admin.getByRole('dialog')
-  await openAdminPage(admin, studio.t('tab.canned'))
+  await openAdminPage(admin, studio.t('nav.replies'))
   for (const [shortcut, text] of studio.shop.canned) {
     await studio.click(admin, 'canned.new')
     await studio.field(dialog, 'canned.shortcut').fill(shortcut)
     await studio.field(dialog, 'canned.text').fill(text)
     await submit(studio, admin)
   }
-  await openAdminPage(admin, studio.t('tab.macros'))
+  await openAdminPage(admin, studio.t('nav.replies'), studio.t('tab.macros'))
   await studio.click(admin, 'macro.new')
   await studio.field(dialog, 'common.name').fill(studio.shop.macro.name)
   await dialog.getByRole('textbox', { name: studio.t('macro.say') }).fill(studio.shop.macro.reply)
@@ -87,7 +87,7 @@ async function addReplies(studio: Studio, admin: Page): Promise<void> {
 }
 
 async function publishAppearance(studio: Studio, admin: Page): Promise<void> {
-  await openAdminPage(admin, studio.t('nav.appearance'))
+  await openAdminPage(admin, studio.t('nav.widget'))
   await studio.field(admin, 'appearance.name').fill('Pinemoss')
   await studio.field(admin, 'appearance.greeting').fill(studio.shop.greeting)
   for (const [index, topic] of studio.shop.topics.entries()) {
@@ -122,7 +122,7 @@ export async function supervise(studio: Studio, owner: Page): Promise<void> {
 }
 
 export async function setBusinessHours(studio: Studio, admin: Page): Promise<void> {
-  await openAdminPage(admin, studio.t('nav.routing'))
+  await openAdminPage(admin, studio.t('nav.sla'), studio.t('hours.title'))
   await studio.click(admin, 'hours.set')
   await studio.field(admin, 'hours.time_zone').fill(studio.shop.timeZone)
   await studio.click(admin, 'hours.add_date')

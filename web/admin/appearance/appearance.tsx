@@ -4,7 +4,7 @@ import type { SiteResponse } from '../../api/schemas.ts'
 import { resolveUrl } from '../../protocol/api.ts'
 import { ErrorMessage, SaveIndicator } from '../components/feedback.tsx'
 import { CheckboxGroup, Switch, TextField } from '../components/form.tsx'
-import { AsyncContent, SectionTitle } from '../components/section.tsx'
+import { AsyncContent, PageActions } from '../components/section.tsx'
 import { allOrNothing } from '../site/all-or-nothing.ts'
 import { slowRequest } from '../site/slow-request.ts'
 import { useAction, useResource, useSite, useUnsavedWarning } from '../site/use-site.ts'
@@ -84,20 +84,18 @@ function Editor({ published, etag }: { published: AppearanceSettings; etag: stri
   return (
     <div class="editor">
       <div class="editor-form" ref={form}>
-        <div class="editor-header">
-          <SectionTitle text={t('nav.appearance')}>
-            {!isChanged && <SaveIndicator state={state} />}
-            <button
-              type="button"
-              class="btn primary small"
-              aria-disabled={!isChanged || state === 'busy'}
-              onClick={() => isChanged && void publish()}
-            >
-              {t('appearance.publish')}
-            </button>
-          </SectionTitle>
+        <PageActions>
+          {!isChanged && <SaveIndicator state={state} />}
+          <button
+            type="button"
+            class="btn primary small"
+            aria-disabled={!isChanged || state === 'busy'}
+            onClick={() => isChanged && void publish()}
+          >
+            {t('appearance.publish')}
+          </button>
           <ErrorMessage problem={problem} onLoadLatest={loadLatest} />
-        </div>
+        </PageActions>
         <section onFocusIn={() => (screen === 'bubble' || screen === 'form') && setScreen('home')}>
           <TextField
             label={t('appearance.name')}

@@ -32,7 +32,6 @@ export function ChatLink() {
   const link = chatLink(site.api.nodes[0] ?? '', site.account.site, { locale, team, fingerprint: useFingerprint() })
   return (
     <>
-      <SectionTitle text={t('tab.link')} />
       <p class="description">{t('chat_link.description')}</p>
       <div class="plain-form two-columns">
         <SelectField
@@ -61,7 +60,7 @@ export function ChatLink() {
         </a>
       </p>
       {LOOPBACK.test(location.hostname) && <Warning>{t('chat_link.local_warning')}</Warning>}
-      <SectionTitle text={t('chat_link.qr')} level={2} />
+      <SectionTitle text={t('chat_link.qr')} />
       <QrCode text={link} fileName={`${site.account.site}-chat`} />
       <WechatFiles />
     </>

@@ -6,7 +6,7 @@ import { timeFormats } from '../../ui/times.ts'
 import { Code } from '../components/code.tsx'
 import { ErrorMessage, SaveIndicator } from '../components/feedback.tsx'
 import { SegmentedControl, TextField } from '../components/form.tsx'
-import { AsyncContent, SectionTitle } from '../components/section.tsx'
+import { AsyncContent } from '../components/section.tsx'
 import { useFingerprint } from '../encryption/use-fingerprint.ts'
 import { useAction, useResource, useSite, useUnsavedWarning } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
@@ -30,7 +30,6 @@ export function Install() {
   const body = encodeURIComponent([description, command, snippet].filter(Boolean).join('\n\n'))
   return (
     <>
-      <SectionTitle text={t('install.title')} />
       <p class="description">{description}</p>
       <SegmentedControl
         label={t('install.method')}

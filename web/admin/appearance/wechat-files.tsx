@@ -18,7 +18,7 @@ export function WechatFiles() {
   const resource = useResource<SiteResponse<'WechatFiles'>>(PATH)
   return (
     <>
-      <SectionTitle text={t('wechat_files.title')} level={2} />
+      <SectionTitle text={t('wechat_files.title')} />
       <p class="description">{t('wechat_files.description')}</p>
       <AsyncContent path={PATH} resource={resource}>
         {({ files }) => <FileList files={files} />}

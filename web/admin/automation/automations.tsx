@@ -29,7 +29,6 @@ export function Automations() {
   return (
     <>
       <EditableList<Rules, Rule>
-        title="tab.automations"
         description="automation.description"
         addLabel="automation.new"
         empty="automations"
@@ -53,7 +52,7 @@ export function Automations() {
       <ErrorMessage problem={problem} />
       {unused.length > 0 && (
         <section>
-          <SectionTitle text={t('automation.examples')} level={2} />
+          <SectionTitle text={t('automation.examples')} />
           <ul class="rows">
             {unused.map(rule => (
               <li key={rule.name}>

@@ -12,7 +12,6 @@ export function Actions() {
   const t = useWords()
   return (
     <EditableList<HttpActions, HttpAction>
-      title="tab.bot_actions"
       description="http_action.description"
       addLabel="http_action.new"
       path="bot-actions"

@@ -40,7 +40,6 @@ export function Bots() {
   return (
     <>
       <EditableList<BotList, Bot>
-        title="nav.bots"
         description="bots.description"
         addLabel="bots.new"
         path="bots"

@@ -34,7 +34,10 @@ export function EntryPicker({ closest, onPick, onClose }: Props) {
       icon={search}
       groups={[
         { title: t('review.closest'), options: options(first, 'closest') },
-        { title: t('tab.knowledge'), options: options(found, 'found', resource.value?.query !== text.trim()) },
+        {
+          title: t('bot_test.step_knowledge'),
+          options: options(found, 'found', resource.value?.query !== text.trim()),
+        },
       ]}
       query={text}
       onQuery={setText}

@@ -6,7 +6,7 @@ import { saveFile } from '../../ui/save-file.ts'
 import { HelpCenterLink } from '../appearance/help-center-link.tsx'
 import type { AppearanceSettings } from '../appearance/settings.ts'
 import { ErrorMessage } from '../components/feedback.tsx'
-import { AsyncContent, EmptyState, SectionTitle } from '../components/section.tsx'
+import { AsyncContent, EmptyState, PageActions } from '../components/section.tsx'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import './bots.css'
@@ -70,7 +70,7 @@ export function Knowledge() {
   const isEmpty = shown?.page.total === 0 && !shown.isFiltered
   return (
     <>
-      <SectionTitle text={t('tab.knowledge')}>
+      <PageActions>
         {!isEmpty && (
           <>
             {appearance?.help_center && <HelpCenterLink />}
@@ -91,7 +91,7 @@ export function Knowledge() {
             </button>
           </>
         )}
-      </SectionTitle>
+      </PageActions>
       <p class="description">{t('knowledge.description')}</p>
       <ErrorMessage problem={problem ?? download.problem} />
       <SimilarEntries saved={saved} />
@@ -108,7 +108,7 @@ export function Knowledge() {
         <p class="next-step">
           {t('help_center.off')}
           <a class="btn small" href="#appearance">
-            {t('nav.appearance')}
+            {t('nav.widget')}
           </a>
         </p>
       )}

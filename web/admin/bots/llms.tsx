@@ -17,7 +17,6 @@ export function Llms() {
   const t = useWords()
   return (
     <EditableList<Connectors, Connector>
-      title="tab.llms"
       description="llm.description"
       addLabel="llm.new"
       path="connectors"

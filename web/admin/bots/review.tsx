@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import { ErrorMessage } from '../components/feedback.tsx'
-import { AsyncContent, EmptyState, SectionTitle } from '../components/section.tsx'
+import { AsyncContent, EmptyState } from '../components/section.tsx'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import './bots.css'
@@ -23,7 +23,6 @@ export function Review() {
   const [limit, setLimit] = useState(GROUPS_PER_PAGE)
   return (
     <>
-      <SectionTitle text={t('tab.review')} />
       <p class="description">{t('review.description')}</p>
       <SimilarEntries saved={saved} />
       <AsyncContent path="reviews" resource={resource}>

@@ -30,7 +30,6 @@ export function Sources() {
   }, [isRunning])
   return (
     <EditableList<SourceList, Source>
-      title="tab.sources"
       description="sources.description"
       addLabel="sources.new"
       path={SOURCES_PATH}

@@ -31,7 +31,7 @@ export function TestBox({ bots }: { bots: readonly Bot[] }) {
   }
   return (
     <section class="bot-test">
-      <SectionTitle text={t('bot_test.title')} level={2} />
+      <SectionTitle text={t('bot_test.title')} />
       <p class="description">{t('bot_test.description')}</p>
       <form
         onSubmit={event => {

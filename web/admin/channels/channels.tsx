@@ -16,7 +16,6 @@ export function Channels() {
   const [picked, pick] = useState<Platform | null>(null)
   return (
     <EditableList<Accounts, Account>
-      title="nav.channels"
       description="channels.description"
       addLabel="channels.new"
       path={ACCOUNTS_PATH}

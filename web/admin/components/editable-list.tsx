@@ -9,14 +9,13 @@ import { type AdminKey, useWords } from '../words.ts'
 import { ErrorMessage } from './feedback.tsx'
 import { type Feature, FirstStep } from './first-step.tsx'
 import { TextField } from './form.tsx'
-import { AsyncContent, EmptyState, SectionTitle } from './section.tsx'
+import { AsyncContent, EmptyState, PageActions } from './section.tsx'
 
 /** Lists with at least this many rows get a search field. */
 const SEARCH_ROWS_MIN = 10
 
 interface EditableListProps<Value, Row> {
-  title: AdminKey
-  /** Shown below the title. */
+  /** Shown above the list. */
   description: AdminKey
   addLabel: AdminKey
   path: string
@@ -45,7 +44,6 @@ interface EditableListProps<Value, Row> {
 /** A list of named items, such as canned replies, macros or labels, with a form to edit each one. */
 export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
   const {
-    title,
     description,
     addLabel,
     path,
@@ -82,7 +80,7 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
   const isMatch = (row: Row) => matchesQuery(`${nameOf(row)} ${searchTextOf?.(row) ?? ''}`, query)
   return (
     <>
-      <SectionTitle text={t(title)}>
+      <PageActions>
         {children}
         {!isIntroShown && !props.isReadOnly && (
           <button type="button" class="btn primary small" onClick={add}>
@@ -90,7 +88,7 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
             {t(addLabel)}
           </button>
         )}
-      </SectionTitle>
+      </PageActions>
       <p class="description">{t(description)}</p>
       <ErrorMessage problem={problem} />
       <AsyncContent path={path} resource={resource}>

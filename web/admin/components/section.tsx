@@ -1,29 +1,24 @@
-import type { ComponentChildren } from 'preact'
+import { type ComponentChildren, createContext, createPortal } from 'preact'
 import { useContext } from 'preact/hooks'
-import { HelpLink } from '../../ui/help-link.tsx'
-import { HelpContext } from '../help.ts'
 import type { Resource } from '../site/site.ts'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { ErrorMessage } from './feedback.tsx'
 
-/** The title of a section, with a link to the manual at level 1. `children` are its action buttons. */
-export function SectionTitle({
-  children,
-  text,
-  level = 1,
-}: {
-  text: string
-  level?: 1 | 2
-  children?: ComponentChildren
-}) {
-  const t = useWords()
-  const help = useContext(HelpContext)
-  const Heading = level === 1 ? 'h1' : 'h2'
+/** The element beside the page's heading. */
+export const PageActionsContext = createContext<HTMLElement | null>(null)
+
+/** Shows the open section's buttons beside the page's heading. */
+export function PageActions({ children }: { children: ComponentChildren }) {
+  const target = useContext(PageActionsContext)
+  return target && createPortal(children, target)
+}
+
+/** The heading of one part of a page. `children` are its buttons. */
+export function SectionTitle({ text, children }: { text: string; children?: ComponentChildren }) {
   return (
     <header class="title">
-      <Heading>{text}</Heading>
-      {level === 1 && help && <HelpLink target={help} label={t('manual.help')} />}
+      <h2>{text}</h2>
       <span class="spacer" />
       {children}
     </header>
@@ -51,14 +46,18 @@ export function AsyncContent<Value>({ path, resource, children }: AsyncContentPr
         </div>
       )}
       {resource.value !== null && children(resource.value)}
-      {resource.value === null && !resource.problem && (
-        <div class="skeleton delayed" aria-hidden="true">
-          {[0, 1, 2, 3, 4, 5].map(each => (
-            <i key={each} />
-          ))}
-        </div>
-      )}
+      {resource.value === null && !resource.problem && <Skeleton />}
     </>
+  )
+}
+
+export function Skeleton() {
+  return (
+    <div class="skeleton delayed" aria-hidden="true">
+      {[0, 1, 2, 3, 4, 5].map(each => (
+        <i key={each} />
+      ))}
+    </div>
   )
 }
 

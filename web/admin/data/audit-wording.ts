@@ -233,7 +233,7 @@ const FORMS: Readonly<Record<string, Fields>> = {
     archive_files_after_hours: 'retention.archive_files_after',
     file_mib_max: 'retention.file_size',
     identity: ['identity.required', choice({ optional: 'common.off', required: 'common.on' })],
-    identity_keys: 'tab.identity',
+    identity_keys: 'identity.title',
     keep_logins_of_removed_keys: 'identity.keep_signed_in',
     login_idle_days: 'retention.idle_timeout',
     login_max_days: 'retention.session_lifetime',

@@ -2,7 +2,6 @@ import { useState } from 'preact/hooks'
 import { customerToReview, deletedTeam, parseTarget } from '../../ui/audit/sentence.ts'
 import { AuditLog, type AuditPage } from '../../ui/audit-log.tsx'
 import { ErrorMessage } from '../components/feedback.tsx'
-import { SectionTitle } from '../components/section.tsx'
 import { type Desk, useNames } from '../people/people-data.ts'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { useFormWords, wordingOf } from './audit-wording.ts'
@@ -45,7 +44,6 @@ export function Audit() {
   }
   return (
     <>
-      <SectionTitle text={t('tab.audit')} />
       <p class="description">{t('audit.description')}</p>
       <ErrorMessage problem={problem} />
       <AuditLog

@@ -17,7 +17,6 @@ export function Blocklist() {
   const t = useWords()
   return (
     <EditableList<{ blocked: readonly BlocklistEntry[] }, BlocklistEntry>
-      title="tab.blocklist"
       description="blocklist.description"
       addLabel="blocklist.add"
       empty="blocklist"

@@ -30,14 +30,13 @@ export function Imports() {
   ] as const
   return (
     <>
-      <SectionTitle text={t('tab.imports')} />
       <p class="description">{t('imports.description')}</p>
       <AsyncContent path={PATH} resource={resource}>
         {({ imports }) => imports.map(run => <Run key={run.source} run={run} />)}
       </AsyncContent>
       {commands.map(([key, command]) => (
         <section key={key} class="import-command">
-          <SectionTitle level={2} text={t(key)} />
+          <SectionTitle text={t(key)} />
           <p class="description">
             {t(`${key}_hint`)
               .split(/(--[a-z-]+)/)
@@ -64,7 +63,7 @@ function Run({ run }: { run: Runs['imports'][number] }) {
   const text = t(run.finished ? 'imports.finished' : unfinished, { done: run.messages_done, total: run.messages })
   return (
     <section>
-      <SectionTitle level={2} text={run.source} />
+      <SectionTitle text={run.source} />
       {!run.finished && <progress aria-label={run.source} value={run.messages_done} max={run.messages || 1} />}
       <p>{text}</p>
       {run.rejected_count > 0 && (

@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
 import { Switch, TextField } from '../components/form.tsx'
 import { SaveForm } from '../components/save-form.tsx'
-import { AsyncContent, SectionTitle } from '../components/section.tsx'
+import { AsyncContent } from '../components/section.tsx'
 import { Warning } from '../components/warning.tsx'
 import { useDraft } from '../site/use-draft.ts'
 import { useResource, useSite } from '../site/use-site.ts'
@@ -24,11 +24,9 @@ const DAYS_MAX = 36_500
 
 /** The retention periods of conversations and files. */
 export function Retention() {
-  const t = useWords()
   const resource = useResource<Settings>('settings')
   return (
     <>
-      <SectionTitle text={t('tab.retention')} />
       <StorageUse />
       <AsyncContent path="settings" resource={resource}>
         {settings => <Form settings={settings} />}

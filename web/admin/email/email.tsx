@@ -28,7 +28,6 @@ export function Email() {
   return (
     <>
       <EditableList<Accounts, Account>
-        title="nav.mail"
         description="mail.description"
         addLabel="setup.connect_mailbox"
         path={ACCOUNTS_PATH}

@@ -32,7 +32,7 @@ export function OtherEmail({ settings, senders }: Props) {
   const isListed = senders.some(({ name }) => name === settings.mailbox)
   return (
     <section class="other-email">
-      <SectionTitle text={t('mail.other')} level={2}>
+      <SectionTitle text={t('mail.other')}>
         <SaveIndicator state={state} />
         {senders.length > 0 && (
           <SelectField

@@ -29,7 +29,7 @@ export function DeviceList({ keys: { view, owner, devices } }: { keys: CheckedKe
   }
   return (
     <>
-      <SectionTitle text={t('encryption.devices')} level={2}>
+      <SectionTitle text={t('encryption.devices')}>
         {owner && !devices.some(({ isOwn, isApproved }) => isOwn && isApproved) && (
           <button type="button" class="btn small" onClick={() => void act(() => approveThisBrowser(site, owner))}>
             {t('encryption.approve_this_browser')}

@@ -29,7 +29,6 @@ export function Encryption() {
   }, [site])
   return (
     <>
-      <SectionTitle text={t('encryption.title')} />
       <p class="description">{t('encryption.description')}</p>
       <AsyncContent path={PATH} resource={resource}>
         {view => {
@@ -38,13 +37,13 @@ export function Encryption() {
           return view.signing_key ? <Settings view={view} /> : <EncryptionSetup view={view} />
         }}
       </AsyncContent>
-      <SectionTitle text={t('encryption.limitations')} level={2} />
+      <SectionTitle text={t('encryption.limitations')} />
       <ul class="description encryption-limits">
         {([1, 2, 3, 4, 5, 6] as const).map(n => (
           <li key={n}>{t(`encryption.limitations_${n}`)}</li>
         ))}
       </ul>
-      <SectionTitle text={t('encryption.risks')} level={2} />
+      <SectionTitle text={t('encryption.risks')} />
       <ul class="description encryption-limits">
         {([1, 2, 3, 4, 5] as const).map(n => (
           <li key={n}>{t(`encryption.risks_${n}`)}</li>

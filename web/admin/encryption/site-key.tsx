@@ -35,7 +35,7 @@ export function SiteKeySection({ keys }: { keys: CheckedKeys }) {
   }
   return (
     <>
-      <SectionTitle text={t('encryption.key', { n: view.keys.length })} level={2} />
+      <SectionTitle text={t('encryption.key', { n: view.keys.length })} />
       {view.rotation_needed && <Warning>{t('encryption.rotate_needed')}</Warning>}
       <p class="description">{t('encryption.key_hint')}</p>
       <p class="save-row">

@@ -22,7 +22,6 @@ export function Experiments() {
   return (
     <>
       <EditableList<ExperimentList, Experiment>
-        title="tab.experiments"
         description="experiments.description"
         addLabel="experiments.new"
         empty="experiments"
@@ -39,7 +38,7 @@ export function Experiments() {
       />
       {shown && (
         <section class="experiment-report">
-          <SectionTitle text={t('experiment.report_title', { name: shown.name })} level={2}>
+          <SectionTitle text={t('experiment.report_title', { name: shown.name })}>
             {all.length > 1 && (
               <SelectField
                 isLabelHidden

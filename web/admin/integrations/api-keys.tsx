@@ -5,7 +5,7 @@ import { Icon } from '../../ui/icon.tsx'
 import { ErrorMessage } from '../components/feedback.tsx'
 import { FirstStep } from '../components/first-step.tsx'
 import { CheckboxGroup, SelectField, TextField } from '../components/form.tsx'
-import { AsyncContent, SectionTitle } from '../components/section.tsx'
+import { AsyncContent, PageActions } from '../components/section.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { useNames } from '../people/people-data.ts'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
@@ -32,14 +32,14 @@ export function ApiKeys() {
   }
   return (
     <>
-      <SectionTitle text={t('tab.api_keys')}>
+      <PageActions>
         {resource.value?.keys.length !== 0 && (
           <button type="button" class="btn primary small" onClick={() => open('new')}>
             <Icon path={plus} size={14} />
             {t('api_key.new')}
           </button>
         )}
-      </SectionTitle>
+      </PageActions>
       <p class="description">{t('api_key.description')}</p>
       <ErrorMessage problem={problem} />
       <AsyncContent path="keys" resource={resource}>

@@ -1,15 +1,13 @@
 import type { Document } from '../../ui/api-reference/document.ts'
 import { ApiReference } from '../../ui/api-reference/reference.tsx'
 import type { Send } from '../../ui/api-reference/try.tsx'
-import { AsyncContent, SectionTitle } from '../components/section.tsx'
+import { AsyncContent } from '../components/section.tsx'
 import { useResource, useSite } from '../site/use-site.ts'
-import { useWords } from '../words.ts'
 
 const PATH = 'openapi.json'
 
 /** The interactive reference of the site API. */
 export function Api() {
-  const t = useWords()
   const { api } = useSite()
   const resource = useResource<Document>(PATH)
   const base = (api.nodes[0] ?? '').replace(/\/$/, '')
@@ -17,11 +15,8 @@ export function Api() {
   const send: Send = (address, init) =>
     fetch(base + address, { ...init, headers: { ...init.headers, Authorization: `Bearer ${api.token}` } })
   return (
-    <>
-      <SectionTitle text={t('api.title')} />
-      <AsyncContent path={PATH} resource={resource}>
-        {document => <ApiReference document={document} base={base} source={`${base}/v1/${PATH}`} send={send} />}
-      </AsyncContent>
-    </>
+    <AsyncContent path={PATH} resource={resource}>
+      {document => <ApiReference document={document} base={base} source={`${base}/v1/${PATH}`} send={send} />}
+    </AsyncContent>
   )
 }

@@ -5,7 +5,7 @@ import { Icon } from '../../ui/icon.tsx'
 import { Code } from '../components/code.tsx'
 import { ErrorMessage } from '../components/feedback.tsx'
 import { SegmentedControl, Switch, TextField } from '../components/form.tsx'
-import { AsyncContent, EmptyState, SectionTitle } from '../components/section.tsx'
+import { AsyncContent, EmptyState, PageActions, SectionTitle } from '../components/section.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
@@ -38,14 +38,14 @@ export function Identity() {
         const keys = settings.identity_keys
         return (
           <>
-            <SectionTitle text={t('tab.identity')}>
+            <PageActions>
               {keys.length < KEYS_MAX && (
                 <button type="button" class="btn primary small" onClick={() => open('new')}>
                   <Icon path={plus} size={14} />
                   {t('api_key.new')}
                 </button>
               )}
-            </SectionTitle>
+            </PageActions>
             <p class="description">{t('identity.description')}</p>
             <ErrorMessage problem={problem} />
             {keys.length === 0 && <EmptyState title={t('identity.empty')} text={t('identity.empty_description')} />}
@@ -77,7 +77,7 @@ export function Identity() {
               isOn={settings.keep_logins_of_removed_keys}
               onSwitch={isOn => set({ keep_logins_of_removed_keys: isOn })}
             />
-            <SectionTitle text={t('identity.server_code')} level={2}>
+            <SectionTitle text={t('identity.server_code')}>
               <SegmentedControl
                 label={t('identity.server_code')}
                 value={server}
@@ -86,7 +86,7 @@ export function Identity() {
               />
             </SectionTitle>
             <Code text={serverCode(server, site.account.site, keys[0] ?? 'main')} label={t('identity.server_code')} />
-            <SectionTitle text={t('identity.website_code')} level={2} />
+            <SectionTitle text={t('identity.website_code')} />
             <Code text={WEBSITE_CODE} label={t('identity.website_code')} />
             {opened === 'new' && <NewKey taken={keys} onClose={() => open(null)} onKey={secret => open({ secret })} />}
             {opened && opened !== 'new' && (

@@ -27,7 +27,6 @@ export function Webhooks() {
   return (
     <>
       <EditableList<SiteResponse<'Webhooks'>, Webhook>
-        title="tab.webhooks"
         description="webhook.description"
         addLabel="webhook.new"
         empty="webhooks"

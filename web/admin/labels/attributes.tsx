@@ -11,49 +11,54 @@ import { useWords } from '../words.ts'
 const TYPES = ['text', 'number', 'boolean', 'date', 'choice'] as const
 const pathOf = ({ whose, name }: AttributeView) => `attributes/${whose}/${encodeURIComponent(name)}`
 
-/** The custom attributes that a site stores for visitors and conversations. */
-export function Attributes() {
+export const TicketFields = () => <Attributes whose="conversation" />
+export const CustomerFields = () => <Attributes whose="visitor" />
+
+/** The custom attributes that a site stores for either conversations or visitors. */
+function Attributes({ whose }: Pick<AttributeView, 'whose'>) {
   const t = useWords()
   return (
     <EditableList<{ attributes: readonly AttributeView[] }, AttributeView>
-      title="tab.attributes"
-      description="attribute.description"
+      description={`attribute.${whose}_description`}
       addLabel="attribute.new"
       empty="attributes"
       path="attributes"
-      rows={({ attributes }) => attributes}
-      nameOf={({ name, title, whose }) => `${title || name} (${t(`attribute.${whose}`)})`}
+      rows={({ attributes }) => attributes.filter(each => each.whose === whose)}
+      nameOf={({ name, title }) => title || name}
       pathOf={pathOf}
       removeWarning="attribute.remove_warning"
-      renderRow={({ name, title, whose, type, options = [] }) => (
+      renderRow={({ name, title, type, options = [] }) => (
         <>
-          <b dir="auto">{title || name}</b> <span class="tag">{t(`attribute.${whose}`)}</span>
+          <b dir="auto">{title || name}</b>
           <span class="truncate" dir="auto">
             {[t(`attribute.${type}`), ...options].join(' · ')}
           </span>
         </>
       )}
-      edit={(row, onClose, others) => <AttributeSheet attribute={row} others={others} onClose={onClose} />}
+      edit={(row, onClose, others) => (
+        <AttributeSheet whose={whose} attribute={row} others={others} onClose={onClose} />
+      )}
     />
   )
 }
 
 interface SheetProps {
+  whose: AttributeView['whose']
   attribute: AttributeView | null
   others: readonly AttributeView[]
   onClose: () => void
 }
 
-function AttributeSheet({ attribute, others, onClose }: SheetProps) {
+function AttributeSheet({ whose, attribute, others, onClose }: SheetProps) {
   const t = useWords()
   const site = useSite()
   const [initial] = useState<AttributeView>(
-    () => attribute ?? { whose: 'visitor', name: '', type: 'text', title: '', options: [] },
+    () => attribute ?? { whose, name: '', type: 'text', title: '', options: [] },
   )
   const [draft, setDraft] = useState(initial)
   const initialOptions = (initial.options ?? []).join('\n')
   const [options, setOptions] = useState(initialOptions)
-  const isTaken = others.some(({ whose, name }) => whose === draft.whose && isSameName(name, draft.name))
+  const isTaken = others.some(({ name }) => isSameName(name, draft.name))
   const save = () => {
     const { type, title } = draft
     return site.write('PUT', pathOf(draft), { type, title, options: type === 'choice' ? parseList(options) : [] })
@@ -65,18 +70,6 @@ function AttributeSheet({ attribute, others, onClose }: SheetProps) {
       save={save}
       isChanged={draft !== initial || options !== initialOptions}
     >
-      {!attribute && (
-        <SelectField
-          label={t('attribute.scope')}
-          hint={t(draft.whose === 'visitor' ? 'attribute.visitor_hint' : 'attribute.conversation_hint')}
-          value={draft.whose}
-          options={[
-            ['visitor', t('attribute.visitor')],
-            ['conversation', t('attribute.conversation')],
-          ]}
-          onPick={whose => setDraft({ ...draft, whose })}
-        />
-      )}
       <TextField
         label={t('common.name')}
         hint={t('attribute.name_hint')}

@@ -12,7 +12,6 @@ const pathOf = ({ label }: LabelView) => `labels/${encodeURIComponent(label)}`
 export function Labels() {
   return (
     <EditableList<{ labels: readonly LabelView[] }, LabelView>
-      title="tab.labels"
       description="labels.description"
       addLabel="labels.new"
       empty="labels"

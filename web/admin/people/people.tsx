@@ -10,7 +10,7 @@ import { matchesQuery } from '../../ui/find-text.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { ErrorMessage } from '../components/feedback.tsx'
 import { TextField } from '../components/form.tsx'
-import { AsyncContent, SectionTitle } from '../components/section.tsx'
+import { AsyncContent, PageActions } from '../components/section.tsx'
 import { Warnings } from '../components/warning.tsx'
 import { ImportSheet } from '../import/import-sheet.tsx'
 import { peopleImporter } from '../import/importers.ts'
@@ -61,7 +61,7 @@ export function People() {
   }
   return (
     <>
-      <SectionTitle text={t('tab.people')}>
+      <PageActions>
         <button type="button" class="btn small" onClick={() => open({ sheet: 'import' })}>
           {t('csv.import')}
         </button>
@@ -69,7 +69,7 @@ export function People() {
           <Icon path={plus} size={14} />
           {t('teammate.invite')}
         </button>
-      </SectionTitle>
+      </PageActions>
       <Warnings
         texts={unstaffedTeams(desk, resource.value?.agents ?? []).map(({ name }) => t('team.no_members', { name }))}
       />

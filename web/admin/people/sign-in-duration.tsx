@@ -23,7 +23,7 @@ export function SignInDuration() {
     <AsyncContent path="settings" resource={resource}>
       {settings => (
         <section class="plain-form">
-          <SectionTitle text={t('retention.sessions')} level={2}>
+          <SectionTitle text={t('retention.sessions')}>
             <button type="button" class="btn small" onClick={() => setEditing(true)}>
               {t('action.edit')}
             </button>

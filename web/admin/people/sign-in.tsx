@@ -2,7 +2,7 @@ import type { SiteResponse } from '../../api/schemas.ts'
 import { Code } from '../components/code.tsx'
 import { Switch, TextField } from '../components/form.tsx'
 import { SaveForm } from '../components/save-form.tsx'
-import { AsyncContent, SectionTitle } from '../components/section.tsx'
+import { AsyncContent } from '../components/section.tsx'
 import { Warning } from '../components/warning.tsx'
 import { useDraft } from '../site/use-draft.ts'
 import { useResource, useSite } from '../site/use-site.ts'
@@ -25,11 +25,9 @@ interface Draft {
 
 /** The site's rules for second factors, and its single sign-on provider. */
 export function SignIn() {
-  const t = useWords()
   const resource = useResource<Settings>('sign-in')
   return (
     <>
-      <SectionTitle text={t('tab.sign_in')} />
       <AsyncContent path="sign-in" resource={resource}>
         {settings => <Form settings={settings} />}
       </AsyncContent>

@@ -3,7 +3,7 @@ import { pen } from '../../ui/action-icons.ts'
 import { Avatar } from '../../ui/avatar.tsx'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { AsyncContent, EmptyState, SectionTitle } from '../components/section.tsx'
+import { AsyncContent, EmptyState, PageActions } from '../components/section.tsx'
 import { Warnings } from '../components/warning.tsx'
 import { useResource } from '../site/use-site.ts'
 import { type AdminTranslator, useWords } from '../words.ts'
@@ -27,14 +27,14 @@ export function Teams() {
   const [opened, open] = useState<TeamSettings | null>(null)
   return (
     <>
-      <SectionTitle text={t('tab.teams')}>
+      <PageActions>
         {resource.value?.teams.length !== 0 && (
           <button type="button" class="btn primary small" onClick={() => open(NEW_TEAM)}>
             <Icon path={plus} size={14} />
             {t('team.new')}
           </button>
         )}
-      </SectionTitle>
+      </PageActions>
       <Warnings texts={unstaffedTeams(resource.value, people).map(({ name }) => t('team.no_members', { name }))} />
       <AsyncContent path="desk" resource={resource}>
         {({ teams, seats }) =>

@@ -28,7 +28,6 @@ export function Plugins() {
   return (
     <>
       <EditableList<PluginList, Plugin>
-        title="tab.plugins"
         description="plugins.description"
         addLabel="plugins.new"
         path="plugins"

@@ -30,7 +30,6 @@ export function Canned() {
     teams.find(({ team }) => team === id)?.name ?? (desk ? t('step.removed_team') : '…')
   return (
     <EditableList<CannedReplies, CannedView>
-      title="tab.canned"
       description="canned.description"
       addLabel="canned.new"
       empty="canned"

@@ -18,7 +18,6 @@ export function Macros() {
   const context = { targets: useTransferTargets(), hasAgent: true }
   return (
     <EditableList<{ macros: readonly MacroView[] }, MacroView>
-      title="tab.macros"
       description="macro.description"
       addLabel="macro.new"
       empty="macros"

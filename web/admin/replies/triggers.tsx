@@ -22,7 +22,6 @@ export function Triggers() {
   const [example, setExample] = useState(NEW_TRIGGER)
   return (
     <EditableList<{ triggers: readonly Trigger[] }, Trigger>
-      title="tab.triggers"
       description="trigger.description"
       addLabel="trigger.new"
       path="triggers"

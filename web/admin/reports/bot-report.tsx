@@ -54,7 +54,7 @@ export function BotReport({ onOpen, ...period }: Props) {
     column === 'answers' || column === 'conversations' ? 'align-end numeric hide-on-phone' : 'align-end numeric'
   return (
     <section class="chart-section">
-      <SectionTitle text={t('nav.bots')} level={2} />
+      <SectionTitle text={t('nav.bots')} />
       {report?.partial && <p class="hint">{t('reports.partial')}</p>}
       <dl class="kpi">
         {(['resolved', 'confirmed', 'handed_off'] as const).map(column => (

@@ -2,7 +2,7 @@ import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { DeskView } from '../../api/types.ts'
 import { siteZone } from '../../ui/site-days.ts'
 import { SegmentedControl, SelectField, TextField } from '../components/form.tsx'
-import { AsyncContent, EmptyState, SectionTitle } from '../components/section.tsx'
+import { AsyncContent, EmptyState, PageActions } from '../components/section.tsx'
 import { Warning } from '../components/warning.tsx'
 import { useResource } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
@@ -65,7 +65,7 @@ function ReportsInZone({ zone }: { zone: string }) {
   const daysMax = dimension ? DAYS_MAX_BY_DIMENSION : DAYS_MAX
   return (
     <>
-      <SectionTitle text={t('nav.reports')}>
+      <PageActions>
         <SelectField
           isLabelHidden
           label={t('reports.period')}
@@ -80,7 +80,7 @@ function ReportsInZone({ zone }: { zone: string }) {
           options={[['', t('reports.all')], ...filters]}
           onPick={setFilter}
         />
-      </SectionTitle>
+      </PageActions>
       {preset === 'custom' && (
         <div class="plain-form two-columns">
           {(['first', 'last'] as const).map(end => (

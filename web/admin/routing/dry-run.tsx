@@ -48,7 +48,7 @@ export function DryRunSection({ routes, teams }: Props) {
   }
   return (
     <section class="dry-run">
-      <SectionTitle text={t('routing_test.title')} level={2} />
+      <SectionTitle text={t('routing_test.title')} />
       <p class="description">
         {t(facts.length > 0 ? 'routing_test.description' : 'routing_test.description_no_rules')}
       </p>

@@ -1,10 +1,27 @@
 import { useState } from 'preact/hooks'
 import { pen } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { EmptyState, SectionTitle } from '../components/section.tsx'
+import { AsyncContent, EmptyState, PageActions } from '../components/section.tsx'
+import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { HoursSheet } from './hours-sheet.tsx'
-import { dayName, fractionOfDay, type Hours, type TimeRange, weekOf } from './rules.ts'
+import './routing.css'
+import { dayName, fractionOfDay, type Hours, type Rules, type TimeRange, weekOf } from './rules.ts'
+
+const PATH = 'rules'
+
+/** The site's business hours, which are stored with its routing rules. */
+export function BusinessHours() {
+  const site = useSite()
+  const resource = useResource<Rules>(PATH)
+  const save = (hours: Hours | null) =>
+    site.write('PUT', PATH, { hours }, { etag: resource.etag, changes: ['rules', 'desk'] })
+  return (
+    <AsyncContent path={PATH} resource={resource}>
+      {rules => <Week hours={rules.hours ?? null} save={save} />}
+    </AsyncContent>
+  )
+}
 
 interface Props {
   hours: Hours | null
@@ -12,7 +29,7 @@ interface Props {
 }
 
 /** Shows the weekly hours as bars, followed by the dates with special hours. */
-export function BusinessHoursSection({ hours, save }: Props) {
+function Week({ hours, save }: Props) {
   const t = useWords()
   const [isOpen, setOpen] = useState(false)
   const date = (text: string) =>
@@ -21,7 +38,7 @@ export function BusinessHoursSection({ hours, save }: Props) {
     )
   return (
     <>
-      <SectionTitle text={t('hours.title')} level={2}>
+      <PageActions>
         {hours && <span class="muted">{hours.zone}</span>}
         {hours && (
           <button type="button" class="btn small" onClick={() => setOpen(true)}>
@@ -29,7 +46,7 @@ export function BusinessHoursSection({ hours, save }: Props) {
             {t('action.edit')}
           </button>
         )}
-      </SectionTitle>
+      </PageActions>
       {hours ? (
         <ol class="week">
           {weekOf(hours).map(({ first, last, open }) => (

@@ -5,7 +5,7 @@ import { Icon } from '../../ui/icon.tsx'
 import { ErrorMessage, SaveIndicator } from '../components/feedback.tsx'
 import { SelectField, TextField } from '../components/form.tsx'
 import { SaveForm } from '../components/save-form.tsx'
-import { AsyncContent, SectionTitle } from '../components/section.tsx'
+import { AsyncContent, PageActions } from '../components/section.tsx'
 import { Sentence } from '../components/sentence.tsx'
 import { replaceAt } from '../list.ts'
 import type { Desk } from '../people/people-data.ts'
@@ -14,7 +14,6 @@ import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { type AdminTranslator, useWords } from '../words.ts'
 import { DryRunSection } from './dry-run.tsx'
 import { FallbackWarning } from './fallback-warning.tsx'
-import { BusinessHoursSection } from './hours.tsx'
 import { RouteSheet } from './route-sheet.tsx'
 import { RouteList } from './routes.tsx'
 import './routing.css'
@@ -28,7 +27,7 @@ const TICKETS_MAX = 10_000
 
 type TicketLimits = SiteSchema<'TicketLimits'>
 
-/** The routing rules and business hours. Changes are saved immediately, except for the ticket limits. */
+/** The routing rules. Changes are saved immediately, except for the ticket limits. */
 export function Routing() {
   const resource = useResource<Rules>(PATH)
   const desk = useResource<Desk>('desk')
@@ -56,7 +55,7 @@ function Editor({ rules, teams, etag }: { rules: Rules; teams: Desk['teams']; et
   }
   return (
     <>
-      <SectionTitle text={t('routing.title')}>
+      <PageActions>
         <SaveIndicator state={state} />
         <button
           type="button"
@@ -66,7 +65,7 @@ function Editor({ rules, teams, etag }: { rules: Rules; teams: Desk['teams']; et
           <Icon path={plus} size={14} />
           {t('routing.new_rule')}
         </button>
-      </SectionTitle>
+      </PageActions>
       <p class="description">{t('routing.description')}</p>
       <ErrorMessage problem={problem} onLoadLatest={loadLatest} />
       <RouteList
@@ -124,7 +123,6 @@ function Editor({ rules, teams, etag }: { rules: Rules; teams: Desk['teams']; et
       {rules.ticket_limits && (
         <TicketLimitsForm limits={rules.ticket_limits} save={ticket_limits => write({ ticket_limits })} />
       )}
-      <BusinessHoursSection hours={rules.hours ?? null} save={hours => write({ hours })} />
       {opened && (
         <RouteSheet
           route={opened.route}

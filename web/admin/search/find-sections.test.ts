@@ -1,12 +1,14 @@
 import { expect, it } from 'vitest'
-import { groupsFor, sectionForHash, sections } from '../sections.ts'
+import { groups, sections } from '../sections.ts'
 import { loadAdminTranslator } from '../words.ts'
-import { findSections, isCustomerImport } from './find-sections.ts'
+import { findSections, isCustomerImport, isPersonalDataRequest } from './find-sections.ts'
 import { keywordsBySection } from './keywords.ts'
 
 async function find(locale: string, query: string): Promise<string[]> {
   const t = await loadAdminTranslator(locale)
-  const all = sections.map(({ id, name }) => ({ key: id, text: t(name) }))
+  const all = groups
+    .flatMap(({ pages }) => pages)
+    .flatMap(page => page.sections.map(({ id, name }) => ({ key: id, text: t(name), page: t(page.name) })))
   return findSections(all, query).map(({ key }) => key)
 }
 
@@ -22,13 +24,16 @@ it.each([
   ['mail', ['add a mailbox', '添加邮箱', 'IMAP', 'mailb', 'ｉｍａｐ', 'inboxes', 'Email notifications', '邮件通知']],
   ['sign-in', ['require a second factor', '要求两步验证', '双重认证', 'SSO', '2FA', '开启2fa', 'password']],
   ['channels', ['WhatsApp', 'WeChat', 'Telegram']],
-  ['channels', ['away message', '离线消息']],
   ['canned', ['saved replies']],
-  ['routing', ['office hours', 'timezone', 'round robin', '营业时间']],
+  ['routing', ['round robin', 'routing rule']],
+  ['hours', ['office hours', 'timezone', '营业时间']],
+  ['triggers', ['Triggers', '触发器']],
+  ['identity', ['Identity verification']],
+  ['encryption', ['encrypt', '加密']],
+  ['experiments', ['A/B test', '灰度']],
   ['automations', ['create a rule', '创建规则']],
-  ['visitors', ['erase a customer', '删除客户', 'GDPR']],
   ['people', ['reset password', '重置密码', 'deactivate', '停用']],
-  ['bots/knowledge', ['FAQ', '常见问题']],
+  ['bots/knowledge', ['FAQ', '常见问题', 'Knowledge base', '知识库']],
   ['reports', ['CSAT', '满意度']],
   ['plugins', ['plugin', '插件']],
 ])('the search lists %s first in both languages', async (id, queries) => {
@@ -38,7 +43,7 @@ it.each([
 
 it('an empty query lists every page, and a part of a word lists none', async () => {
   expect(await find('en', ' ')).toEqual(sections.map(({ id }) => id))
-  expect(await find('en', 'AI')).toEqual(['bots', 'bots/llms'])
+  expect(await find('en', 'AI')).toEqual(['bots/llms', 'bots'])
   expect(await find('en', 'zzz')).toEqual([])
 })
 
@@ -47,14 +52,16 @@ it('an import of customers leads to the console, but an import of history does n
   expect(['import', 'import history', 'erase a customer'].some(isCustomerImport)).toBe(false)
 })
 
-it('released links open the same pages', () => {
-  const ids = `appearance install link channels people teams sign-in routing sla bots bots/knowledge bots/review
-    bots/llms triggers canned macros labels attributes webhooks plugins api-keys identity api mail audit retention
-    encryption visitors blocklist reports experiments`.split(/\s+/)
-  expect(ids.map(id => sectionForHash(`#${id}`, 'owner'))).toEqual(ids)
+it('an away message is found for the widget and for messaging apps', async () => {
+  for (const query of ['away message', '离线消息']) expect(await find('en', query)).toEqual(['appearance', 'channels'])
 })
 
-it('a role sees no group without pages', () => {
-  expect(groupsFor('viewer').map(({ name }) => name)).toEqual(['group.insights'])
-  expect(groupsFor('agent')).toEqual([])
+it("a page's name lists its tabs, after a tab of that name", async () => {
+  expect(await find('en', 'Fields and labels')).toEqual(['attributes', 'attributes/customer', 'labels'])
+  expect(await find('en', 'labels')).toEqual(['labels', 'attributes', 'attributes/customer'])
+})
+
+it("a request for a customer's data leads to the console", () => {
+  expect(['erase a customer', 'delete visitor', '删除客户', 'GDPR'].every(isPersonalDataRequest)).toBe(true)
+  expect(['delete a team', 'export', 'customer field'].some(isPersonalDataRequest)).toBe(false)
 })

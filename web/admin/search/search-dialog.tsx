@@ -3,11 +3,11 @@ import { search, users } from '../../ui/console-icons.ts'
 import { matchesQuery } from '../../ui/find-text.ts'
 import { KeyboardHints } from '../../ui/keyboard-hints.tsx'
 import { type Group, type Option, Picker } from '../../ui/picker.tsx'
-import { groupsFor } from '../sections.ts'
+import { ADMINS, CUSTOMERS_URL, groupsFor } from '../sections.ts'
 import { settingsBySection } from '../settings-index.ts'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { findSections, isCustomerImport } from './find-sections.ts'
+import { findSections, isCustomerImport, isPersonalDataRequest } from './find-sections.ts'
 
 /** How long to wait for a setting to appear, because its section may have to load code and data first. */
 const REVEAL_TIMEOUT_MS = 3000
@@ -15,43 +15,41 @@ const SETTINGS_MAX = 12
 
 export function SearchDialog({ onClose }: { onClose: () => void }) {
   const t = useWords()
-  const allowed = groupsFor(useSite().role)
-  const [query, setQuery] = useState('')
-  const sectionOptions: Option[] = allowed.flatMap(group =>
-    group.sections.map(({ id, name }) => ({
-      key: id,
-      text: t(name),
-      icon: group.icon,
-      hint: t(group.name),
-      pick: () => navigate(id),
-    })),
+  const { role } = useSite()
+  const allowed = groupsFor(role).flatMap(group =>
+    group.pages.flatMap(page => page.sections.map(section => ({ group, page, section }))),
   )
-  const settings: Option[] = allowed.flatMap(group =>
-    group.sections.flatMap(({ id, name }) =>
-      (settingsBySection[id] ?? []).map(setting => {
-        const [label, targetLabel] = typeof setting === 'string' ? [setting, setting] : setting
-        return {
-          key: `${id} ${label}`,
-          text: t(label),
-          icon: group.icon,
-          hint: t(name),
-          pick: () => {
-            navigate(id)
-            revealSetting(t(targetLabel))
-          },
-        }
-      }),
-    ),
+  const [query, setQuery] = useState('')
+  const sectionOptions = allowed.map(({ group, page, section: { id, name } }) => ({
+    key: id,
+    text: t(name),
+    page: t(page.name),
+    icon: group.icon,
+    hint: t(name === page.name ? (group.name ?? name) : page.name),
+    pick: () => navigate(id),
+  }))
+  const settings: Option[] = allowed.flatMap(({ group, page, section: { id } }) =>
+    (settingsBySection[id] ?? []).map(setting => {
+      const [label, targetLabel] = typeof setting === 'string' ? [setting, setting] : setting
+      return {
+        key: `${id} ${label}`,
+        text: t(label),
+        icon: group.icon,
+        hint: t(page.name),
+        pick: () => {
+          navigate(id)
+          revealSetting(t(targetLabel))
+        },
+      }
+    }),
   )
   const matching = query.trim() ? settings.filter(({ text }) => matchesQuery(text, query)) : []
-  const customers: Option = {
-    key: 'customers',
-    text: t('admin.import_customers'),
-    icon: users,
-    pick: () => location.assign('../console/#customers'),
-  }
+  const inConsole = [
+    isCustomerImport(query) && t('admin.import_customers'),
+    isPersonalDataRequest(query) && ADMINS.includes(role) && t('admin.erase_customer'),
+  ].flatMap(text => (text ? [{ key: text, text, icon: users, pick: () => location.assign(CUSTOMERS_URL) }] : []))
   const groups: Group[] = [
-    { title: t('admin.in_console'), options: isCustomerImport(query) ? [customers] : [] },
+    { title: t('admin.in_console'), options: inConsole },
     { title: t('admin.sections'), options: findSections(sectionOptions, query) },
     { title: t('admin.settings'), options: matching.slice(0, SETTINGS_MAX) },
   ]

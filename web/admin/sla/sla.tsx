@@ -2,7 +2,7 @@ import type { SiteResponse } from '../../api/schemas.ts'
 import { CHANNELS } from '../../ui/channels.ts'
 import { Collapsible, Switch, TextField } from '../components/form.tsx'
 import { SaveForm } from '../components/save-form.tsx'
-import { AsyncContent, SectionTitle } from '../components/section.tsx'
+import { AsyncContent } from '../components/section.tsx'
 import type { Desk } from '../people/people-data.ts'
 import { useDraft } from '../site/use-draft.ts'
 import { useResource, useSite } from '../site/use-site.ts'
@@ -26,7 +26,6 @@ export function Sla() {
   const resource = useResource<SlaSettings>(PATH)
   return (
     <>
-      <SectionTitle text={t('nav.sla')} />
       <p class="description">{t('sla_targets.description')}</p>
       <AsyncContent path={PATH} resource={resource}>
         {saved => <Settings saved={saved} />}

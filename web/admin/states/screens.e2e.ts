@@ -53,8 +53,8 @@ it('the navigation keeps its width when its longest entry is selected', async ()
   await screens.show(page, { state: 'people', locale: 'en-GB' })
   const navigation = page.getByRole('navigation', { name: 'Admin settings' })
   const before = await navigation.boundingBox()
-  await openAdminPage(page, 'Export or erase a customer')
-  await navigation.locator('[href="#visitors"][aria-current]').waitFor()
+  await openAdminPage(page, 'Replies and macros')
+  await navigation.locator('[href="#canned"][aria-current]').waitFor()
   expect(await navigation.boundingBox()).toEqual(before)
 })
 
@@ -64,6 +64,25 @@ it('the navigation shows every group without scrolling, and expands the current 
   const navigation = page.getByRole('navigation', { name: 'Admin settings' })
   expect(await navigation.locator('[aria-current]').isVisible()).toBe(true)
   expect(await navigation.evaluate(element => element.scrollHeight - element.clientHeight)).toBe(0)
+})
+
+it('a tall window lists all 21 pages', async () => {
+  const { page } = await screens.window({ viewport: { width: 1366, height: 920 } })
+  await screens.show(page, { state: 'audit', locale: 'en-GB' })
+  expect(await page.locator('.sidebar [href^="#"]:visible').count()).toBe(21)
+})
+
+it('a tab keeps the focus, and a rare tab is listed only while open or in use', async () => {
+  const { page } = await screens.window(WIDE)
+  const tabs = page.getByRole('navigation', { name: 'Tabs' }).getByRole('link')
+  await screens.show(page, { state: 'encryption', locale: 'en-GB' })
+  expect(await tabs.allInnerTexts()).toEqual(['Retention', 'Import', 'Encryption'])
+  await tabs.nth(1).press('Enter')
+  await page.getByRole('heading', { name: 'Import from Chatwoot' }).waitFor()
+  expect(await tabs.allInnerTexts()).toEqual(['Retention', 'Import'])
+  expect(await page.locator(':focus').innerText()).toBe('Import')
+  expect(await page.locator('h1').allInnerTexts()).toEqual(['Data'])
+  await openAdminPage(page, 'Reports', 'Experiments')
 })
 
 it("a phone's open menu has no axe violations", async () => {

@@ -82,7 +82,8 @@ export const states: Record<string, State> = {
     },
   },
   'dry-run': { section: 'routing', act: () => press('routing_test.submit') },
-  hours: { section: 'routing', act: () => press('action.edit') },
+  hours: { section: 'hours' },
+  'hours-form': { section: 'hours', act: () => press('action.edit') },
   sla: { section: 'sla' },
   ...botStates,
   triggers: { section: 'triggers' },
@@ -110,10 +111,8 @@ export const states: Record<string, State> = {
   labels: { section: 'labels' },
   label: { section: 'labels', act: () => press('action.edit_named', { name: 'refund' }) },
   attributes: { section: 'attributes' },
-  attribute: {
-    section: 'attributes',
-    act: () => press('action.edit_named', { name: `Plan (${translate('attribute.visitor')})` }),
-  },
+  'customer-fields': { section: 'attributes/customer' },
+  attribute: { section: 'attributes/customer', act: () => press('action.edit_named', { name: 'Plan' }) },
   import: {
     section: 'canned',
     async act() {
@@ -163,14 +162,6 @@ export const states: Record<string, State> = {
   },
   audit: { section: 'audit', act: () => pause(300) },
   retention: { section: 'retention' },
-  visitors: {
-    section: 'visitors',
-    async act() {
-      await fill('erase.visitor', 'lin')
-      await press('action.search')
-      await pause(200)
-    },
-  },
   blocklist: { section: 'blocklist' },
   reports: { section: 'reports', act: () => pause(300) },
   'reports-long': {

@@ -249,18 +249,6 @@ export const initialData = () => ({
       { name: 'crawler', network: '192.0.2.0/24' },
     ],
   },
-  customers: {
-    customers: [
-      {
-        session: 's1',
-        visitor: 'v1',
-        state: 'closed',
-        name: 'Lin',
-        email: 'lin@example.com',
-        at_ms: Date.now() - 7_200_000,
-      },
-    ],
-  },
   audit: {
     head: { seq: 4 },
     cut: { seq: 0 },

@@ -1,8 +1,9 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
 import type { HitView } from '../../api/types.ts'
-import { bubble } from '../../ui/action-icons.ts'
+import { bubble, mail } from '../../ui/action-icons.ts'
 import { Avatar } from '../../ui/avatar.tsx'
+import { isChannel } from '../../ui/channels.ts'
 import { search, users } from '../../ui/console-icons.ts'
 import { matchesQuery } from '../../ui/find-text.ts'
 import { KeyboardHints } from '../../ui/keyboard-hints.tsx'
@@ -34,7 +35,7 @@ export function CommandPalette() {
   const t = useDialogWords()
   const screen = useScreen()
   const { people, site, me } = useDesk()
-  const { saved } = useStore(screen.lists)
+  const { saved, viewCounts } = useStore(screen.lists)
   const [query, setQuery] = useState('')
   const { hits, customers: visitors, ticket, status, isStale, retry } = useQuickSearch(query)
   const searchText = query.trim()
@@ -57,6 +58,21 @@ export function CommandPalette() {
       icon: users,
       pick: () => screen.openView(`team:${team}`),
     })),
+    ...(viewCounts.site?.mailboxes ?? []).map(({ mailbox }) => ({
+      key: `mailbox ${mailbox}`,
+      text: screen.lists.mailboxTitle(mailbox),
+      icon: mail,
+      pick: () => screen.openView(`mailbox:${mailbox}`),
+    })),
+    ...(viewCounts.site?.channels ?? [])
+      .map(({ channel }) => channel)
+      .filter(isChannel)
+      .map(channel => ({
+        key: `channel ${channel}`,
+        text: t(`channel.${channel}`),
+        icon: bubble,
+        pick: () => screen.openView(`channel:${channel}`),
+      })),
     ...saved.map(({ name }) => ({
       key: `saved ${name}`,
       text: name,
@@ -146,7 +162,7 @@ export function CommandPalette() {
     options.filter(({ text }) => matchesQuery(text, query)).slice(0, max)
   const groups: Group[] = [
     { title: t('palette.this_conversation'), options: [...commands, ...transfers] },
-    { title: t('palette.go_to'), options: [...numbered, ...matching([...can('go'), ...views], 12)] },
+    { title: t('palette.go_to'), options: [...numbered, ...matching([...can('go'), ...views], 13)] },
     { title: t('inbox.customers'), options: customers },
     { title: t('palette.messages'), options: found },
     {

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
-import { useRef } from 'preact/hooks'
+import { useRef, useState } from 'preact/hooks'
 import { CAPACITY_MAX } from '../../api/people.ts'
-import { bubble, check, clock, mail, moon, robot, warn } from '../../ui/action-icons.ts'
+import { bubble, check, clock, down, mail, moon, more, robot, warn } from '../../ui/action-icons.ts'
 import { CHANNELS } from '../../ui/channels.ts'
 import {
   chart,
@@ -26,12 +26,15 @@ import { hasOwnership, ownLoad, ticketCount } from '../desk/ownership.ts'
 import type { ViewId } from '../desk/views.ts'
 import { CountBadge } from '../outage/count-badge.tsx'
 import { isAdmin, isSupervisor } from '../permissions.ts'
+import { readPreference, writePreference } from '../preferences.ts'
 import { isPage, type Page } from '../route.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { StatusMenu } from './status-menu.tsx'
 import './sidebar.css'
 
-/** Lists the views and pages with their counts, and shows how much of the agent's capacity is in use. */
+const MORE_KEY = 'everdesk.more-views'
+
+/** Lists the everyday views, the others under More, and how much of the agent's capacity is in use. */
 export function Sidebar() {
   const t = useWords()
   const screen = useScreen()
@@ -39,6 +42,33 @@ export function Sidebar() {
   const { saved, viewCounts, ownCount } = useStore(screen.lists)
   const isViewer = me.role === 'viewer' && isSeatLoaded
   const seat = site?.seats.find(({ agent }) => agent === me.agent)
+  const current = useCurrentView()
+  const [isExpanded, setExpanded] = useState(() => readPreference(MORE_KEY) === 'true')
+  const toggleMore = () => {
+    writePreference(MORE_KEY, String(!isExpanded))
+    setExpanded(!isExpanded)
+  }
+  const isListed = (view: string) => isExpanded || view === current
+  const item = ([view, icon, count = null]: Entry) => (
+    <NavItem key={view} view={view} icon={icon} count={count} isUrgent={view === 'risk'}>
+      {t(`inbox.${view}`)}
+    </NavItem>
+  )
+  const occasional: Entry[] = [
+    ['risk', warn, siteCount(viewCounts, ({ sla }) => sla?.at_risk)],
+    ['snoozed', moon, siteCount(viewCounts, ({ snoozed }) => snoozed, site?.aside)],
+    ['pending', bubble, siteCount(viewCounts, ({ waiting_for_customer }) => waiting_for_customer)],
+    ['bot', robot, siteCount(viewCounts, ({ bot }) => bot)],
+  ]
+  const available = occasional.filter(([view]) => view !== 'risk' || hasSla || view === current)
+  const others: Entry[] = [
+    ...available.filter(entry => !mayHaveRows(entry)),
+    ['resolved', check],
+    ['ratings', star],
+    ['filtered-emails', filter],
+    ['visitors', globe, viewCounts.onlineVisitors],
+  ]
+  const teams = site?.teams.filter(({ team }) => isListed(`team:${team}`)) ?? []
   const countOf = (team: string) =>
     siteCount(viewCounts, ({ teams }) => {
       const found = teams.find(each => each.team === team)
@@ -57,6 +87,11 @@ export function Sidebar() {
           {t('inbox.mine')}
         </NavItem>
       )}
+      {!isViewer && (
+        <NavItem view="mentions" icon={note} count={{ value: mentions.length, accuracy: 'exact' }} isNew>
+          {t('inbox.mentions')}
+        </NavItem>
+      )}
       <NavItem
         view="waiting"
         icon={clock}
@@ -65,49 +100,22 @@ export function Sidebar() {
       >
         {t('inbox.waiting')}
       </NavItem>
-      {hasSla && (
-        <NavItem view="risk" icon={warn} count={siteCount(viewCounts, ({ sla }) => sla?.at_risk)} isUrgent>
-          {t('inbox.risk')}
-        </NavItem>
-      )}
-      <NavItem view="bot" icon={robot} count={siteCount(viewCounts, ({ bot }) => bot)}>
-        {t('inbox.bot')}
-      </NavItem>
-      {!isViewer && (
-        <NavItem view="mentions" icon={note} count={{ value: mentions.length, accuracy: 'exact' }} isNew>
-          {t('inbox.mentions')}
-        </NavItem>
-      )}
-      <NavItem view="snoozed" icon={moon} count={siteCount(viewCounts, ({ snoozed }) => snoozed, site?.aside)}>
-        {t('inbox.snoozed')}
-      </NavItem>
-      <NavItem
-        view="pending"
-        icon={bubble}
-        count={siteCount(viewCounts, ({ waiting_for_customer }) => waiting_for_customer)}
-      >
-        {t('inbox.pending')}
-      </NavItem>
-      <NavItem view="all" icon={layers} count={siteCount(viewCounts, ({ open, waiting }) => open + waiting)}>
-        {t('inbox.all')}
-      </NavItem>
-      <NavItem view="resolved" icon={check} count={null}>
-        {t('inbox.resolved')}
-      </NavItem>
-      <NavItem view="ratings" icon={star} count={null}>
-        {t('inbox.ratings')}
-      </NavItem>
-      <NavItem view="filtered-emails" icon={filter} count={null}>
-        {t('inbox.filtered-emails')}
-      </NavItem>
-      <MailboxItems />
-      {site && site.teams.length > 0 && <h3>{t('inbox.teams')}</h3>}
-      {site?.teams.map(({ team, name }) => (
+      {available.filter(mayHaveRows).map(item)}
+      {item(['all', layers, siteCount(viewCounts, ({ open, waiting }) => open + waiting)])}
+      <button type="button" class="nav-item" aria-expanded={isExpanded} onClick={toggleMore}>
+        <Icon path={more} size={16} />
+        <span class="truncate">{t('more')}</span>
+        {isExpanded && <Icon path={down} size={14} />}
+      </button>
+      {others.filter(([view]) => isListed(view)).map(item)}
+      {teams.length > 0 && <h3>{t('inbox.teams')}</h3>}
+      {teams.map(({ team, name }) => (
         <NavItem key={team} view={`team:${team}`} icon={users} count={countOf(team)}>
           {name}
         </NavItem>
       ))}
-      <ChannelItems />
+      <ChannelItems isListed={isListed} />
+      <MailboxItems />
       {saved.length > 0 && <h3>{t('inbox.saved')}</h3>}
       {saved.map(({ name }) => (
         <NavItem key={name} view={`saved:${name}`} icon={search} count={viewCounts.saved[name] ?? null}>
@@ -115,17 +123,8 @@ export function Sidebar() {
         </NavItem>
       ))}
       <span class="spacer" />
-      {isSupervisor(me.role) && (
-        <NavItem view="team" icon={eye} count={null}>
-          {t('inbox.team')}
-        </NavItem>
-      )}
-      <NavItem view="customers" icon={person} count={null}>
-        {t('inbox.customers')}
-      </NavItem>
-      <NavItem view="visitors" icon={globe} count={viewCounts.onlineVisitors}>
-        {t('inbox.visitors')}
-      </NavItem>
+      {isSupervisor(me.role) && item(['team', eye])}
+      {item(['customers', person])}
       {me.role !== 'agent' && (
         <a class="nav-item" href={`../admin/${location.search}#reports`}>
           <Icon path={chart} size={16} />
@@ -140,6 +139,22 @@ export function Sidebar() {
       )}
       {seat && <CapacityMeter capacity={seat.capacity} />}
     </nav>
+  )
+}
+
+/** A built-in view or page, whose name is the text `inbox.VIEW`. */
+type Entry = [view: Exclude<ViewId, `${string}:${string}`> | Page, icon: string, count?: Count | null]
+
+/** A partial count is only a lower bound. */
+const mayHaveRows = ([, , count]: Entry) => Boolean(count?.value) || count?.accuracy === 'partial'
+
+/** The entry to mark. A view stays marked on all of its tabs. */
+function useCurrentView(): string {
+  const screen = useScreen()
+  const { view } = useStore(screen.lists)
+  return (
+    useStore(screen).page?.name ??
+    view.replace(/^(unassigned|closed):/, 'mailbox:').replace(/^resolved:.*/s, 'resolved')
   )
 }
 
@@ -166,14 +181,16 @@ function MailboxItems() {
 }
 
 /** A list for each channel that has had conversations since the page loaded, unless there is only the website. */
-function ChannelItems() {
+function ChannelItems({ isListed }: { isListed(view: string): boolean }) {
   const t = useWords()
   const { viewCounts } = useStore(useScreen().lists)
   const seen = useRef(new Set<string>()).current
   for (const { channel } of viewCounts.site?.channels ?? []) seen.add(channel)
   if ([...seen].every(channel => channel === 'web')) return null
   // Emails are listed by mailbox.
-  const shown = CHANNELS.filter(each => seen.has(each) && !(each === 'email' && viewCounts.site?.mailboxes.length))
+  const shown = CHANNELS.filter(
+    each => seen.has(each) && isListed(`channel:${each}`) && !(each === 'email' && viewCounts.site?.mailboxes.length),
+  )
   if (shown.length === 0) return null
   const countOf = (channel: string) =>
     siteCount(viewCounts, ({ channels }) => {
@@ -210,11 +227,7 @@ interface NavItemProps {
 
 function NavItem({ view, icon, count, isUrgent, isNew, children }: NavItemProps) {
   const screen = useScreen()
-  // A view stays marked on all of its tabs.
-  const current = useStore(screen.lists)
-    .view.replace(/^(unassigned|closed):/, 'mailbox:')
-    .replace(/^resolved:.*/s, 'resolved')
-  const isOn = (useStore(screen).page?.name ?? current) === view
+  const isOn = useCurrentView() === view
   const open = () => (isPage(view) ? screen.openPage(view) : screen.openView(view))
   const kind = isNew ? 'count' : isUrgent && count?.value ? 'numeric urgent' : 'numeric'
   return (

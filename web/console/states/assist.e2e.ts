@@ -76,7 +76,7 @@ it('assist is not offered unless the site has turned it on', async () => {
   const page = await show('suggested')
   expect(await page.getByRole('button', { name: 'Assist' }).count()).toBe(0)
   await page.keyboard.press('Control+k')
-  await page.getByRole('option', { name: 'Resolve' }).waitFor()
+  await page.getByRole('option', { name: /^Resolve(?!d)/ }).waitFor()
   expect(await page.getByRole('option', { name: 'Draft a reply' }).count()).toBe(0)
 })
 

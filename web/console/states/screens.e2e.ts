@@ -45,3 +45,19 @@ it.each([WIDE, NARROW])('malicious text is escaped and breaks no layout (%o)', a
   const check = async (page: Page) => [...(await findInjections(page)), ...(await findOverflow(page))]
   expect(await screens.checkStates(Object.keys(malicious), size, check)).toEqual({})
 })
+
+it('the sidebar keeps rare and empty views under More, except the open one', async () => {
+  const { page } = await screens.window({ viewport: { width: 1280, height: 720 } })
+  await screens.show(page, { state: 'mine' })
+  const sidebar = page.getByRole('navigation', { name: 'Views' })
+  const entry = (name: string) => sidebar.getByRole('button', { name })
+  for (const name of ['Snoozed', 'Resolved', 'Online visitors']) expect(await entry(name).count(), name).toBe(0)
+  await page.keyboard.press('Control+k')
+  await page.getByRole('option', { name: 'Resolved' }).click()
+  await entry('Resolved').waitFor()
+  await entry('More').press('Enter')
+  await entry('Snoozed').click()
+  await entry('More').click()
+  await entry('Resolved').waitFor({ state: 'detached' })
+  expect(await entry('Snoozed').getAttribute('aria-current')).toBe('true')
+})

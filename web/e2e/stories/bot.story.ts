@@ -5,7 +5,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { launch, openAdminPage } from '../browser.ts'
+import { launch, openAdminPage, openView } from '../browser.ts'
 import { Cluster, PASSWORD, until } from '../cluster.ts'
 import { freePort } from '../ports.ts'
 import { TestProxy } from '../proxy.ts'
@@ -86,7 +86,7 @@ test('a team lead creates a site, and the shop signs its visitors in', async () 
   const snippet = await admin.locator('pre').innerText()
   await click('Skip setup')
 
-  await openAdminPage(admin, 'Identity verification')
+  await openAdminPage(admin, 'Chat widget', 'Identity')
   await click('New key')
   await click('Create')
   const secret = await admin.getByRole('figure', { name: 'Your new identity key' }).locator('pre').innerText()
@@ -100,7 +100,7 @@ test('a team lead creates a site, and the shop signs its visitors in', async () 
 })
 
 test("the shop's help pages become entries, and the team lead corrects one", async () => {
-  await openAdminPage(admin, 'Sources')
+  await openAdminPage(admin, 'Help center', 'Sources')
   await click('Add a website')
   await fill({ 'Web address': `${shop.origin}/sitemap.xml`, 'Only these paths': '/help/', Name: 'shop' })
   await click('Preview')
@@ -129,7 +129,7 @@ test('the team lead adds an order lookup and a bot', async () => {
   await fill({ Header: 'Authorization', Value: API_KEY, Result: 'status', 'JSON Pointer': '/order/status' })
   await saveDialog(admin)
 
-  await openAdminPage(admin, 'Knowledge base')
+  await openAdminPage(admin, 'Help center')
   await click('New entry')
   await fill({ Title: 'Order status', 'Phrasings (one per line)': 'Where is my order?\nTrack my order' })
   await field('Answer').fill('Order {{conversation.order_number}} is {{result.status}}.')
@@ -150,8 +150,6 @@ test("a visitor gets their order's status while the leader is killed, and no age
   const agent = await admin.context().newPage()
   await agent.goto(`${proxy.origin}/console/`)
   await agent.getByText("You're all caught up").waitFor()
-  const openView = (name: string) =>
-    agent.getByRole('navigation', { name: 'Views' }).getByRole('button', { name }).click()
   const rows = agent.locator('.options .row:not(.done)')
 
   const widget = await startConversation(await open(shop.origin))
@@ -161,7 +159,7 @@ test("a visitor gets their order's status while the leader is killed, and no age
   }
   await say('How do I return an item?', 'within 60 days')
   await say('Where is my order?', PROMPT)
-  await openView('With bot')
+  await openView(agent, 'With bot')
   const session = (await rows.getAttribute('id'))?.replace('row-', '') ?? ''
 
   await writeInWidget(widget, '10423')
@@ -184,6 +182,6 @@ test("a visitor gets their order's status while the leader is killed, and no age
   ])
   await agent.reload()
   await rows.getByText('bye').waitFor()
-  await openView('Your inbox')
+  await openView(agent, 'Your inbox')
   await agent.getByText("You're all caught up").waitFor()
 })

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { SiteResponse } from '../../api/schemas.ts'
-import { launch, openAdminPage } from '../browser.ts'
+import { launch, openAdminPage, openView } from '../browser.ts'
 import { Cluster, PASSWORD, until } from '../cluster.ts'
 import { replyField } from '../desk.ts'
 import { TestProxy } from '../proxy.ts'
@@ -425,7 +425,7 @@ test("failover: the reply's copy in Sent is not shown as a second email", async 
 })
 
 test('junk: the email is listed under Filtered', async () => {
-  await ben.page.getByRole('navigation', { name: 'Views' }).getByRole('button', { name: 'Filtered' }).click()
+  await openView(ben.page, 'Filtered')
   await until('the email is listed', SLOW.timeout, async () => {
     await ben.page.getByRole('button', { name: 'Refresh' }).click()
     await ben.page.waitForTimeout(1000)

@@ -13,8 +13,7 @@ export const adminAutomationEn = {
   'automation.cannot_reply':
     'This reply won’t reach new senders at {mailboxes}. On the Email page, let rules acknowledge new emails there, or verify senders.',
   'automation.no_sla': 'This rule never runs, because the site has no SLA targets. Set them on the SLA page.',
-  'automation.no_hours':
-    'The site has no business hours, so it is always open. An admin can set them in Routing and hours.',
+  'automation.no_hours': 'The site has no business hours, so it is always open. An admin can set them on the SLA page.',
   'automation.out_of_office': 'This teammate is out of office, so the transfer is skipped until they return.',
   'automation.no_text': 'This event has no message text, so the rule never runs. Remove that condition.',
   'automation.no_state': 'A conversation never has that status at this event, so the rule never runs.',

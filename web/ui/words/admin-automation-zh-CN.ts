@@ -16,7 +16,7 @@ export const adminAutomationZhCN: Record<keyof typeof adminAutomationEn, Word> =
   'automation.cannot_reply':
     '{mailboxes} 的新发件人不会收到这条回复。请在“邮件”页面允许规则发送收件确认，或验证发件人。',
   'automation.no_sla': '站点尚未设置响应时限，这条规则永远不会运行。请在 SLA 页面设置。',
-  'automation.no_hours': '站点尚未设置工作时间，因此始终视为工作时间内。管理员可在“分配与工作时间”中设置。',
+  'automation.no_hours': '站点尚未设置工作时间，因此始终视为工作时间内。管理员可在“SLA”页设置。',
   'automation.out_of_office': '该成员处于“休假中”状态，在其返回之前会跳过转接。',
   'automation.no_text': '此事件没有消息内容，这条规则永远不会运行。请移除该条件。',
   'automation.no_state': '发生此事件时，对话不可能处于该状态，这条规则永远不会运行。',

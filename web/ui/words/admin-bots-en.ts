@@ -101,7 +101,7 @@ export const adminBotsEn = {
   'bots.idle_min_hint': 'Applies while the conversation is with the bot.',
   'bots.cooldown_min': 'Skip the bot after an agent helped (minutes)',
   'bots.cooldown_min_hint':
-    'Visitors who return within this time go straight to agents. Leave blank to use the time limit for returning visitors in Routing and hours.',
+    'Visitors who return within this time go straight to agents. Leave blank to use the time limit for returning visitors on the Routing tab of Rules.',
   'bots.priority': 'Priority',
   'bots.priority_hint': 'If several bots match a visitor, the one with the highest priority answers.',
   'bots.custom': 'Custom bot',
@@ -226,7 +226,7 @@ export const adminBotsEn = {
 
   'knowledge.count': { one: '{n} entry', other: '{n} entries' },
   'knowledge.file_too_large': 'This file is larger than {n} MiB. Choose a smaller one.',
-  'tab.knowledge': 'Knowledge base',
+  'tab.knowledge': 'Articles',
   'knowledge.description':
     'Each entry has one answer and the different ways that visitors ask for it. Bots pick up your changes automatically.',
   'knowledge.new': 'New entry',
@@ -509,7 +509,7 @@ export const adminBotsEn = {
   'http_action.test_danger': 'The bot would hand off.',
   'http_action.test_missing': 'Not in the response',
   'http_action.not_found': 'Reply to status 404',
-  'tab.llms': 'LLMs',
+  'tab.llms': 'AI models',
   'llm.description':
     'A large language model (LLM) writes answers from your knowledge base when no single entry fits, and helps agents write replies.',
   'llm.new': 'Connect an LLM',
@@ -554,7 +554,7 @@ export const adminBotsEn = {
   'llm.test_passed': 'Answered a sample question in {n} ms',
   'llm.test_failed': 'The connection test failed. Check the settings and try again.',
   'llm.connect_first':
-    'This is optional. To let an LLM write answers when no entry fits, first connect one on the LLMs tab.',
+    'This is optional. To let an LLM write answers when no entry fits, first connect one on the AI models page.',
   'llm.choose': 'LLM to use',
   'llm.choose_hint': 'When no entry fits, the LLM writes an answer from the closest entries.',
   'llm.instructions': 'Instructions',

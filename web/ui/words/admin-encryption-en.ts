@@ -2,7 +2,6 @@ import type { Word } from '../words.ts'
 
 /** Texts of the admin page for end-to-end encryption. */
 export const adminEncryptionEn = {
-  'encryption.title': 'End-to-end encryption',
   'encryption.description':
     'Only the visitor and the devices that you approve can read messages, notes and files. The server and its backups store them encrypted.',
   'encryption.only_owners': 'Only owners can manage encryption.',

@@ -2,7 +2,6 @@ import type { Word } from '../words.ts'
 import type { adminEncryptionEn } from './admin-encryption-en.ts'
 
 export const adminEncryptionZhCN: Readonly<Record<keyof typeof adminEncryptionEn, Word>> = {
-  'encryption.title': '端到端加密',
   'encryption.description': '只有访客和你批准的设备能查看消息、备注和文件，服务器及其备份只保存密文。',
   'encryption.only_owners': '只有所有者可以管理加密。',
   'encryption.unsupported': '无法在此浏览器中管理密钥。此页面需要 HTTPS，且不支持国密密钥。',

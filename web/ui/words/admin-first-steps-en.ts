@@ -5,7 +5,7 @@ export const adminFirstStepsEn = {
   'first_step.labels': 'No labels yet',
   'first_step.labels_text':
     'Start with your most common topics, such as refund or shipping. You can then filter conversations and reports by label.',
-  'first_step.attributes': 'No attributes yet',
+  'first_step.attributes': 'No fields yet',
   'first_step.attributes_text':
     'Add a detail that agents need, such as Plan or Order number. It appears next to the conversation.',
   'first_step.canned': 'No canned replies yet',

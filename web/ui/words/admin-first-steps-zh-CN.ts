@@ -4,7 +4,7 @@ import type { adminFirstStepsEn } from './admin-first-steps-en.ts'
 export const adminFirstStepsZhCN: Record<keyof typeof adminFirstStepsEn, Word> = {
   'first_step.labels': '还没有标签',
   'first_step.labels_text': '可以从最常见的主题开始，例如“退款”或“物流”。之后即可按标签筛选对话和报表',
-  'first_step.attributes': '还没有属性',
+  'first_step.attributes': '还没有字段',
   'first_step.attributes_text': '添加客服需要了解的信息，例如“套餐”或“订单号”，它会显示在对话旁边',
   'first_step.canned': '还没有快捷回复',
   'first_step.canned_text': '可以先添加团队最常输入的回答，例如退货政策，也可以从表格导入',

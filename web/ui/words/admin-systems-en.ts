@@ -2,7 +2,7 @@ import type { Word } from '../words.ts'
 
 /** Texts of the admin pages for integrations, email, data and reports. */
 export const adminSystemsEn = {
-  'tab.imports': 'Import history',
+  'tab.imports': 'Import',
   'imports.description':
     'Bring your customers and conversations from another system. Nothing is sent to anyone. Run these commands on any computer with the everdesk program.',
   'imports.directory': 'Import a directory',
@@ -81,6 +81,7 @@ export const adminSystemsEn = {
 
   'identity.description':
     'Verify signed-in visitors with a signature from your server. This prevents impersonation and lets visitors continue their conversations on any device.',
+  'identity.title': 'Identity verification',
   'identity.empty': 'No identity keys yet',
   'identity.empty_description': 'Visitors are anonymous until they provide their details.',
   'identity.required': 'Require identity verification',
@@ -144,19 +145,6 @@ export const adminSystemsEn = {
   'retention.confirm': 'Erase conversations older than {n} days?',
   'retention.warning':
     "Erasing starts in 24 hours, and you can extend the retention period until then. Erased conversations can't be recovered.",
-
-  'erase.description': "Export or permanently erase a customer's data when they request it.",
-  'erase.visitor': 'Customer',
-  'erase.visitor_hint': 'Search by name, email address, or attribute.',
-  'erase.export': 'Export',
-  'erase.with_notes': 'Include private notes in exports',
-  'erase.with_notes_hint':
-    'Customers never see these notes, which include those of bots and rules. This also adds labels, attributes, and close reasons.',
-  'erase.with_third_parties': "Include third parties' emails in exports",
-  'erase.with_third_parties_hint':
-    'Emails that the customer was not on, side conversations, and Bcc recipients. Check them before you pass the file on.',
-  'erase.submit': 'Erase',
-  'erase.confirm': 'Erase all data for {name}?',
 
   'blocklist.description': 'Block visitors by IP range, and block messages that contain specific words.',
   'blocklist.add': 'Add to blocklist',

@@ -2,7 +2,7 @@ import type { Word } from '../words.ts'
 import type { adminSystemsEn } from './admin-systems-en.ts'
 
 export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word>> = {
-  'tab.imports': '导入历史记录',
+  'tab.imports': '导入',
   'imports.description':
     '从其他系统导入客户和对话，不会向任何人发送消息。可在任何装有 everdesk 程序的电脑上运行以下命令。',
   'imports.directory': '导入目录',
@@ -78,6 +78,7 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'api_key.created_hint': '调用 API 时，请通过请求头 Authorization: Bearer 传入',
 
   'identity.description': '由你的服务器为已登录的访客签名，既能防止身份冒用，也能让访客在不同设备上继续对话',
+  'identity.title': '身份验证',
   'identity.empty': '暂无身份密钥',
   'identity.empty_description': '访客提供个人信息前均为匿名状态',
   'identity.required': '强制身份验证',
@@ -130,17 +131,6 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'retention.storage_full': '存储空间已满，暂时无法接待新访客或上传文件。请缩短对话保留时长，或联系运维人员提高配额。',
   'retention.confirm': '确定删除 {n} 天前的对话吗？',
   'retention.warning': '删除将在 24 小时后开始，在此之前你仍可延长保留时长。删除后无法恢复',
-
-  'erase.description': '应客户要求，导出或永久删除其个人数据',
-  'erase.visitor': '客户',
-  'erase.visitor_hint': '按称呼、邮箱或属性搜索',
-  'erase.export': '导出',
-  'erase.with_notes': '导出时包含内部备注',
-  'erase.with_notes_hint': '客户看不到这些备注，其中也包括机器人和规则添加的备注。同时会加入标签、属性和结束原因',
-  'erase.with_third_parties': '导出时包含第三方邮件',
-  'erase.with_third_parties_hint': '客户未参与的邮件、协作对话和密送收件人。转交文件前请先检查',
-  'erase.submit': '删除',
-  'erase.confirm': '确定删除“{name}”的全部数据吗？',
 
   'blocklist.description': '屏蔽来自指定 IP 段的访客，以及包含指定关键词的消息',
   'blocklist.add': '加入黑名单',

@@ -312,7 +312,7 @@ async fn customers_without_a_conversation_or_with_a_bot_are_found_and_erased() -
     shop.ask(&visitor, "What are your opening hours?").await?;
     ensure!(shop.state(&visitor).await? == "bot");
     for name in ["Imogen", "Connie"] {
-        // The page "Export or erase a customer" sends this query.
+        // The console's Customers page sends this query.
         let path = format!("/v1/customers?q={name}&limit=20");
         let found = shop.wait_for(&path, |page| page["customers"][0]["name"] == name).await?;
         shop.delete(&format!("/v1/visitors/{}", found["customers"][0]["visitor"].as_str().context("no ID")?)).await?;
