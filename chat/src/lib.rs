@@ -10,6 +10,7 @@ mod archive;
 mod attachments;
 pub mod automation;
 mod bot_input;
+pub mod conditions;
 pub mod delivery;
 mod desk;
 mod directory;
@@ -41,14 +42,12 @@ pub use archive::read::WithObjects;
 pub use archive::references::{ObjectContent, ObjectReference, ObjectScan, objects_of_row};
 pub use archive::{ArchivablePage, ArchivableRange, Archived, archived_range, is_worth_archiving};
 pub use attachments::archived::LocalFile;
-pub use automation::RuleCondition;
+pub use conditions::matches_all;
 pub use delivery::email::EmailProgress;
 pub use delivery::email_keys::{EMAIL_SIGNATURE_BYTES, EmailKey, EmailPreferences};
 pub use delivery::feed::{ShardEvent, ShardEvents};
 pub use desk::numbers::{NumberKey, NumberRow, SKIPPED_NUMBERS_DEFAULT};
-pub use desk::{
-    DryRun, TeamDryRun, invalid_seat_field, invalid_site_field, invalid_team_field, matches_all, rules_hash,
-};
+pub use desk::{DryRun, TeamDryRun, invalid_seat_field, invalid_site_field, invalid_team_field, rules_hash};
 pub use directory::coverage::{Coverage, CoverageSearch, trusted_addresses};
 pub use directory::{IDENTITY_DEVICE, REST_DEVICE, further_identifier, identifier_hash};
 pub use earlier::inherited::inherited_sources;

@@ -179,7 +179,7 @@ pub const HOURS_MAX: usize = 1_000;
 pub const DAY_MINUTES: u16 = 1_440;
 /// The latest date allowed in opening hours, as `YYYYMMDD`.
 pub const DATE_MAX: u32 = 99_991_231;
-/// Facts per conversation, conditions per route, and values per condition.
+/// Facts per conversation, conditions per list, and values per condition.
 pub const FACTS_MAX: usize = proto::client::limits::FACTS_MAX;
 /// The name of a fact, in bytes of UTF-8.
 pub const FACT_NAME_BYTES_MAX: usize = proto::client::limits::FACT_NAME_BYTES_MAX;

@@ -2,13 +2,9 @@
 //! or, for a rule on elapsed time, the last message. The session's leader proposes each run.
 //! Invariant: rules run in order, and each sees what the earlier ones changed.
 
-mod condition;
 mod rule;
-mod wording;
 
-pub use condition::RuleCondition;
 pub use rule::{Rule, RuleSite};
-pub(crate) use wording::wording;
 
 use crate::{RuleContext, possible_triggers};
 use proto::log::command::EventBody;

@@ -2,10 +2,12 @@
 
 use crate::limits::TEXT_BYTES_MAX;
 use crate::text::find_name;
-use crate::{RuleCondition, RuleContext};
+use crate::{RuleContext, names_attribute};
 use proto::ids::AgentId;
 use proto::model::automation::{AutomationTrigger, RuleAction};
+use proto::model::desk::{Condition, Predicate};
 use proto::variables::{self, TICKET_NUMBER};
+use std::collections::BTreeSet;
 
 /// A rule that is due this soon gets its data too, because reading the data takes time.
 const READ_AHEAD_MS: u64 = 60_000;
@@ -24,9 +26,7 @@ pub struct Rule {
     pub after_ms: u64,
     /// The rule ignores anchors before this time, in milliseconds since 1970.
     pub since_ms: u64,
-    pub conditions: Vec<RuleCondition>,
-    /// Whether the rule runs only during business hours, or only outside them.
-    pub when_open: Option<bool>,
+    pub conditions: Vec<Condition>,
     /// The actions as the site wrote them, with their variables.
     pub actions: Vec<RuleAction>,
 }
@@ -49,12 +49,17 @@ impl Rule {
         let due_ms = context.due_ms(self.trigger, self.after_ms)?;
         // Further messages of a waiting customer belong to the same breach.
         let is_repeat = self.trigger == AutomationTrigger::SlaBreached && context.run_during_wait.contains(&self.name);
-        let is_match = if self.needs_earlier_labels(context) {
-            context.matches_with_labels(&self.conditions, &context.earlier_labels)
-        } else {
-            context.matches(&self.conditions)
-        };
-        (!is_repeat && context.anchor_ms >= self.since_ms && is_match).then_some(due_ms)
+        (!is_repeat && context.anchor_ms >= self.since_ms && self.is_match(context, None)).then_some(due_ms)
+    }
+
+    fn is_match(&self, context: &RuleContext, is_open: Option<bool>) -> bool {
+        context.matches_with(&self.conditions, self.if_earlier(context, &context.earlier_labels), is_open)
+    }
+
+    /// These labels of earlier conversations, or none if the rule does not test them.
+    fn if_earlier<'a>(&self, context: &RuleContext, labels: &'a BTreeSet<String>) -> &'a BTreeSet<String> {
+        static NONE: BTreeSet<String> = BTreeSet::new();
+        if self.needs_earlier_labels(context) { labels } else { &NONE }
     }
 
     /// Whether the caller must add the earlier labels to the context before the rule is evaluated. A new conversation
@@ -67,26 +72,28 @@ impl Rule {
 
     /// Whether a text reveals nothing that the sender may not know.
     fn is_disclosed(&self, context: &RuleContext) -> bool {
-        context.matches_disclosed(&self.conditions)
-            && (!self.needs_earlier_labels(context)
-                || context.matches_with_labels(&self.conditions, &context.disclosed_labels))
+        context.matches_disclosed(&self.conditions, self.if_earlier(context, &context.disclosed_labels))
+    }
+
+    pub fn tests_hours(&self) -> bool {
+        self.conditions.iter().any(|one| matches!(one.test, Predicate::Open(_)))
     }
 
     /// A rule with a condition on business hours never fits a context without them.
     pub fn fits_hours(&self, context: &RuleContext) -> bool {
-        self.when_open.is_none() || self.when_open == context.is_site_open
+        !self.tests_hours() || (context.is_site_open.is_some() && self.is_match(context, context.is_site_open))
     }
 
     /// Whether the caller must add the customer to the context before the rule is evaluated.
     pub fn needs_customer(&self, context: &RuleContext, now_ms: u64) -> bool {
         let applies = context.due_ms(self.trigger, self.after_ms).is_some();
-        applies && self.conditions.iter().any(RuleCondition::names_attribute)
+        applies && self.conditions.iter().any(|one| names_attribute(&one.fact))
             || self.fills_soon("visitor.", context, now_ms)
     }
 
     /// Whether the caller must add the business hours to the context, after the customer.
     pub fn needs_hours(&self, context: &RuleContext, now_ms: u64) -> bool {
-        self.when_open.is_some() && self.is_due_soon(context, now_ms)
+        self.tests_hours() && self.is_due_soon(context, now_ms)
     }
 
     /// Whether the caller must add the ticket number to the context, after the business hours.

@@ -2,8 +2,6 @@
 //! (status, capacity and skills), the idle agents, and the queue, which is split into lanes by routing requirements.
 //! Invariant: a seat's count equals the number of conversations that are offered or assigned to it.
 
-/// Matches page URLs against route conditions.
-mod address;
 /// Moves conversations through the desk.
 mod assignment;
 /// Applies the defaults of the shard's format version.
@@ -34,8 +32,6 @@ pub(crate) mod rules;
 
 pub(crate) use assignment::Requests;
 pub use dry_run::{DryRun, TeamDryRun};
-pub use ranking::matches_all;
-pub(crate) use ranking::matches_value;
 pub(crate) use rules::SEAT_DEFAULT;
 pub use rules::{invalid_seat_field, invalid_site_field, invalid_team_field, rules_hash};
 

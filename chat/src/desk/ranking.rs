@@ -2,12 +2,13 @@
 //! agents of overflow teams. Within each group, the least loaded agent wins, then the one who has been idle longest.
 //! Invariant: an agent who is at capacity or not online is never chosen.
 
-use super::{ALL_AGENTS, Desk, OVERFLOW_AGENTS, Seat, address, email_facts};
+use super::{ALL_AGENTS, Desk, OVERFLOW_AGENTS, Seat};
+use crate::conditions::matches_all;
 use crate::earlier::OldFeature;
-use crate::limits::{CHANNEL_MAX, FACTS_MAX, NAME_BYTES_MAX, SKILLS_MAX};
+use crate::limits::{CHANNEL_MAX, NAME_BYTES_MAX, SKILLS_MAX};
 use crate::state::rows::RequirementsRow;
 use proto::ids::{AgentId, SessionId, TeamId};
-use proto::model::desk::{Channel, Condition, Predicate, Route, RoutingRequest};
+use proto::model::desk::{Channel, Route, RoutingRequest};
 use std::cmp::Reverse;
 
 /// The order in which an agent takes from lanes: their own teams first, then by precedence. Tickets break ties.
@@ -132,32 +133,4 @@ pub(super) fn requirements_for(team: TeamId, routing: &RoutingRequest, route: Op
     // As elsewhere, an unknown channel counts as the web.
     let channel = if routing.channel.0 <= CHANNEL_MAX { routing.channel } else { Channel::WEB };
     RequirementsRow { team, priority, channel, skills }
-}
-
-/// Whether a conversation meets all conditions, under the rules of this format version.
-pub fn matches_all(conditions: &[Condition], routing: &RoutingRequest, version: u16) -> bool {
-    conditions.iter().all(|when| condition_matches(when, routing, version))
-}
-
-fn condition_matches(when: &Condition, routing: &RoutingRequest, version: u16) -> bool {
-    // Ignore a page fact named `channel`, and use the real channel.
-    if when.fact == "channel" {
-        return matches_value(&when.test, routing.channel.name(), false);
-    }
-    if email_facts::is_email_fact(&when.fact) && OldFeature::Mailboxes.is_in(version) {
-        return email_facts::is_met(when, routing);
-    }
-    // Before version 6, page facts could crowd out attributes, and the other way around.
-    let facts_max = if OldFeature::KnownCustomer.is_in(version) { usize::MAX } else { FACTS_MAX };
-    let mut values = routing.facts.iter().take(facts_max).filter(|(name, _)| *name == when.fact);
-    values.any(|(_, value)| matches_value(&when.test, value, OldFeature::DecodedUrls.is_in(version)))
-}
-
-pub(crate) fn matches_value(test: &Predicate, value: &str, decodes_urls: bool) -> bool {
-    let is_match = match test {
-        Predicate::Is(any) => any.binary_search_by(|one| one.as_str().cmp(value)).is_ok(),
-        Predicate::StartsWith(start) => value.starts_with(start.as_str()),
-        Predicate::Contains(part) => value.contains(part.as_str()),
-    };
-    is_match || (decodes_urls && address::url_matches(value, test))
 }

@@ -13,7 +13,7 @@ use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::state::rows::Rows;
 use crate::state::state_hash::Note;
 use proto::ids::{AgentId, SiteId, TeamId};
-use proto::model::desk::{Day, Hours, Predicate, SeatRules, SiteRules, TeamRules, TimeRange};
+use proto::model::desk::{Condition, Day, Hours, Predicate, SeatRules, SiteRules, TeamRules, TimeRange, clauses};
 
 /// A seat without limits, teams or skills. It is the default before format version 7.
 pub(crate) const SEAT_DEFAULT: SeatRules =
@@ -215,26 +215,34 @@ pub fn invalid_site_field(rules: &SiteRules) -> Option<&'static str> {
     if rules.routes.len() > ROUTES_PER_SITE_MAX {
         return Some("the list of routing rules");
     }
-    for when in rules.routes.iter().flat_map(|route| &route.when) {
-        let is_valid = match &when.test {
-            Predicate::Is(any) => {
-                is_strictly_ascending(any, String::as_str)
-                    && any.len() <= FACTS_MAX
-                    && any.iter().all(|value| is_name(value))
-            }
-            Predicate::StartsWith(part) | Predicate::Contains(part) => is_name(part),
-        };
-        if !is_valid || !is_name(&when.fact) {
-            return Some("a routing rule's condition");
-        }
+    if !rules.routes.iter().flat_map(|route| clauses(&route.when)).all(is_valid_clause) {
+        return Some("a routing rule's condition");
     }
     if let Some(field) = rules.hours.as_ref().and_then(invalid_hours_field) {
         return Some(field);
     }
-    if rules.routes.iter().any(|route| route.when.len() > FACTS_MAX) {
+    if rules.routes.iter().any(|route| clauses(&route.when).flatten().count() > FACTS_MAX) {
         return Some("a routing rule's condition list");
     }
     rules.routes.iter().any(|route| !are_skills(&route.skills)).then_some("a routing rule's skill list")
+}
+
+fn is_valid_clause(clause: &[Condition]) -> bool {
+    let are_values = |all: &[String]| all.len() <= FACTS_MAX && all.iter().all(|value| is_name(value));
+    let is_valid = |test: &Predicate| match test {
+        Predicate::Is(all) => is_strictly_ascending(all, String::as_str) && are_values(all),
+        Predicate::IsNot(all)
+        | Predicate::ContainsAny(all)
+        | Predicate::ContainsNone(all)
+        | Predicate::Matches(all) => are_values(all),
+        Predicate::StartsWith(text)
+        | Predicate::Contains(text)
+        | Predicate::AtLeast(text)
+        | Predicate::AtMost(text) => is_name(text),
+        Predicate::IsSet(_) => true,
+        Predicate::Open(_) | Predicate::Any(_) => false,
+    };
+    !clause.is_empty() && clause.iter().all(|one| is_name(&one.fact) && is_valid(&one.test))
 }
 
 /// Returns the name of the invalid field in a site's opening hours, if any. The time zone name is validated elsewhere.

@@ -3,9 +3,9 @@
 //! no rule triggers another. Nothing reads the archive.
 
 use crate::apply::{Shard, Work};
-use crate::automation::{RuleCondition, wording};
+use crate::conditions::{Value, all_hold, holds, wording};
 use crate::earlier::OldFeature;
-use crate::known_customer::KnownCustomer;
+use crate::known_customer::{KnownCustomer, names_attribute};
 use crate::limits::{ATTRIBUTE_BYTES_MAX, PRECONDITION_SCAN_MAX};
 use crate::outcome::ApplyError;
 use crate::session::Session;
@@ -17,7 +17,7 @@ use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::Act;
 use proto::model::automation::{AutomationTrigger as Trigger, RULE};
 use proto::model::customer::SessionDetails;
-use proto::model::desk::Channel;
+use proto::model::desk::{Channel, Condition, Predicate};
 use proto::model::ticket::{Priority, SPAM, WAITING};
 use proto::peer::search::Standing;
 use std::collections::BTreeSet;
@@ -25,6 +25,8 @@ use std::sync::Arc;
 
 /// How many events are read at a time when scanning backward. The wanted one is usually among the newest.
 const PAGE_EVENTS: u64 = 8;
+/// The facts about the conversation. A page cannot set them.
+const OWN_FACTS: [&str; 9] = ["channel", "label", "mailbox", "priority", "rating", "state", "subject", "team", "text"];
 
 /// A conversation as rules see it at one anchor.
 #[derive(Debug, Clone)]
@@ -76,37 +78,56 @@ impl RuleContext {
         self.triggers.iter().find(|(known, _)| *known == trigger).map(|(_, from_ms)| from_ms.saturating_add(after_ms))
     }
 
-    pub fn matches(&self, conditions: &[RuleCondition]) -> bool {
-        self.matches_with_labels(conditions, &BTreeSet::new())
+    /// Whether the conditions hold, apart from those on business hours.
+    pub fn matches(&self, when: &[Condition]) -> bool {
+        self.matches_with(when, &BTreeSet::new(), None)
     }
 
-    /// Like `matches`, as if the conversation also had these labels.
-    pub(crate) fn matches_with_labels(&self, conditions: &[RuleCondition], labels: &BTreeSet<String>) -> bool {
+    /// Whether the conditions hold, as if the conversation also had these labels. Without `is_open`, the conditions on
+    /// business hours count as met.
+    pub(crate) fn matches_with(&self, when: &[Condition], labels: &BTreeSet<String>, is_open: Option<bool>) -> bool {
+        let is_met = |one: &Condition| self.is_met(one, labels, is_open);
         // Only a rule that names the state applies to spam, or acts on elapsed time before a snooze has ended.
         let has_state = |state: &str| self.own_facts.iter().any(|(name, value)| *name == "state" && value == state);
         let is_timed =
             |trigger| matches!(trigger, Trigger::VisitorSilent | Trigger::AgentSilent | Trigger::SlaBreached);
         let is_paused = has_state("snoozed") && self.triggers.iter().any(|(trigger, _)| is_timed(*trigger));
-        if (has_state("spam") || is_paused) && conditions.iter().all(|one| one.fact != "state" || one.is_negated) {
+        let names_state = |one: &Condition| one.fact == "state" && !one.test.is_negated() && is_met(one);
+        if (has_state("spam") || is_paused) && !when.iter().any(names_state) {
             return false;
         }
-        let labels: Vec<(&'static str, String)> = labels.iter().map(|label| ("label", wording(label))).collect();
-        conditions.iter().all(|one| {
-            if !one.is_own() {
-                return one.matches_customer(self.customer.internal.fact(&one.fact));
+        all_hold(when, is_met)
+    }
+
+    /// Whether the conditions also hold for what the sender may know, which includes these earlier labels. If not, a
+    /// text would reveal the rest.
+    pub(crate) fn matches_disclosed(&self, when: &[Condition], labels: &BTreeSet<String>) -> bool {
+        all_hold(when, |one| {
+            if !names_attribute(&one.fact) {
+                return self.is_met(one, labels, self.is_site_open);
             }
-            let facts = self.own_facts.iter().chain(&labels).filter(|(name, _)| *name == one.fact.as_str());
-            one.matches_own(facts.map(|(_, value)| value.as_str()))
+            let value = self.customer.disclosed.fact(&one.fact);
+            // A withheld value would meet every negated condition.
+            let is_withheld = one.test.is_negated() && value != self.customer.internal.fact(&one.fact);
+            !is_withheld && holds(&one.test, value.map(Value::of))
         })
     }
 
-    /// Whether conditions that match would also match what the sender may know. If not, a text would reveal the rest.
-    pub fn matches_disclosed(&self, conditions: &[RuleCondition]) -> bool {
-        conditions.iter().filter(|one| one.names_attribute()).all(|one| {
-            let value = self.customer.disclosed.fact(&one.fact);
-            // A withheld value would meet every negated condition.
-            if one.is_negated { value == self.customer.internal.fact(&one.fact) } else { one.matches_customer(value) }
-        })
+    fn is_met(&self, Condition { fact, test }: &Condition, labels: &BTreeSet<String>, is_open: Option<bool>) -> bool {
+        if let Predicate::Open(wanted) = test {
+            return is_open.is_none_or(|is_open| is_open == *wanted);
+        }
+        if !OWN_FACTS.contains(&fact.as_str()) {
+            return holds(test, self.customer.internal.fact(fact).map(Value::of));
+        }
+        let own = self.own_facts.iter().filter(|(name, _)| *name == fact.as_str());
+        let mut own = own.map(|(_, value)| Value::Wording(value)).peekable();
+        // An encrypted message may contain anything.
+        if fact == "text" && own.peek().is_none() {
+            return false;
+        }
+        let earlier = labels.iter().filter(|_| fact == "label").map(|label| Value::Text(label));
+        holds(test, own.chain(earlier))
     }
 
     /// The value of `visitor.NAME` in a note.
@@ -307,6 +328,7 @@ impl Session {
     }
 
     fn context_at(&self, anchor: &Event, text: Option<String>, triggers: Vec<(Trigger, u64)>) -> RuleContext {
+        let worded = |text: &str| wording(text).into_owned();
         let (priority, team) = (self.priority(), self.team().filter(|team| team.0 > 0));
         let mut own_facts = vec![
             ("channel", self.about.channel.name().to_owned()),
@@ -314,17 +336,17 @@ impl Session {
             ("priority", priority.attribute().unwrap_or("normal").to_owned()),
         ];
         own_facts.extend(team.map(|team| ("team", team.to_string())));
-        own_facts.extend(self.link.get().map(|link| ("mailbox", wording(&link.account))));
+        own_facts.extend(self.link.get().map(|link| ("mailbox", worded(&link.account))));
         let form_subject =
             || self.about.facts.iter().find(|(name, _)| name == "subject").map(|(_, text)| text.as_str());
-        own_facts.extend(self.subject().or_else(form_subject).map(|subject| ("subject", wording(subject))));
-        own_facts.extend(self.long_subject().map(|subject| ("subject", wording(subject))));
+        own_facts.extend(self.subject().or_else(form_subject).map(|subject| ("subject", worded(subject))));
+        own_facts.extend(self.long_subject().map(|subject| ("subject", worded(subject))));
         let rating = self.rating.filter(|rating| rating.conversation == self.conversations);
         own_facts.extend(rating.map(|rating| ("rating", rating.score.to_string())));
-        own_facts.extend(text.map(|text| ("text", wording(&text))));
+        own_facts.extend(text.map(|text| ("text", worded(&text))));
         match &anchor.body {
-            EventBody::Act { act: Act::Label { label, .. }, .. } => own_facts.push(("label", wording(label))),
-            _ => own_facts.extend(self.labels.iter().map(|label| ("label", wording(label)))),
+            EventBody::Act { act: Act::Label { label, .. }, .. } => own_facts.push(("label", worded(label))),
+            _ => own_facts.extend(self.labels.iter().map(|label| ("label", worded(label)))),
         }
         let sender = self.details();
         RuleContext {

@@ -5,7 +5,7 @@ use super::world::*;
 use crate::automation::Rule;
 use crate::desk::SEAT_DEFAULT;
 use crate::limits::RULE_MESSAGES_PER_HOUR_MAX;
-use crate::{HistoryRange, Rejection, Reply, RuleCondition, RuleContext, Shard};
+use crate::{HistoryRange, Rejection, Reply, RuleContext, Shard};
 use proto::ids::{AgentId, TeamId, VisitorId};
 use proto::log::command::{Command, EventBody, Party};
 use proto::model::action::{Act, Whose};
@@ -213,11 +213,14 @@ fn the_end_of_a_snooze_restarts_the_period_of_silence() {
 
 #[test]
 fn rules_on_elapsed_time_wait_for_a_snooze_unless_they_name_it() {
-    let state = |name: &str| vec![Predicate::Is(vec![name.to_owned()])];
+    let state = |test| vec![Condition { fact: "state".into(), test }];
+    let any = Condition { fact: String::new(), test: Predicate::Any(2) };
+    let has_channel = Condition { fact: "channel".into(), test: Predicate::IsSet(true) };
     let conditions = [
         Vec::new(),
-        vec![RuleCondition::none_of("state".into(), state("bot"))],
-        vec![RuleCondition::any_of("state".into(), state("snoozed"))],
+        state(Predicate::IsNot(vec!["bot".into()])),
+        state(Predicate::Is(vec!["snoozed".into()])),
+        [vec![any, has_channel], state(Predicate::Is(vec!["spam".into()]))].concat(),
     ];
     let matches = |world: &World, anchor| conditions.each_ref().map(|all| context(world, anchor).unwrap().matches(all));
     for is_answered in [true, false] {
@@ -228,11 +231,11 @@ fn rules_on_elapsed_time_wait_for_a_snooze_unless_they_name_it() {
         let evaluated_before = rule(&world, None, resolve());
         run(&mut world, super::reports::act(1, ANN, "later", Act::Snooze { conversation: 1, until_ms: 600_000 }));
         assert_eq!(run(&mut world, evaluated_before), Reply::Rejected(Rejection::Changed));
-        assert_eq!(matches(&world, None), [false, false, true]);
-        assert_eq!(matches(&world, Some(1)), [true; 3], "rules on events still apply");
+        assert_eq!(matches(&world, None), [false, false, true, false]);
+        assert_eq!(matches(&world, Some(1)), [true; 4], "rules on events still apply");
         world.now_ms = 900_000;
         run(&mut world, Command::Tick);
-        assert_eq!(matches(&world, None), [true, true, false]);
+        assert_eq!(matches(&world, None), [true, true, false, true]);
     }
 }
 
@@ -259,7 +262,7 @@ fn conditions_ignore_case_and_a_page_cannot_forge_facts() {
     let facts = vec![("plan".into(), "pro".into()), ("priority".into(), "urgent".into())];
     let context = context(&queued(About { facts, ..About::default() }), Some(1)).unwrap();
     let matches = |fact: &str, part: &str| {
-        context.matches(&[RuleCondition::new(Condition { fact: fact.into(), test: Predicate::Contains(part.into()) })])
+        context.matches(&[Condition { fact: fact.into(), test: Predicate::Contains(part.into()) }])
     };
     assert!(matches("text", "Refund") && matches("state", "queued") && matches("plan", "pro"));
     assert!(!matches("text", "invoice") && !matches("priority", "urgent") && !matches("label", "vip"));
@@ -269,7 +272,7 @@ fn conditions_ignore_case_and_a_page_cannot_forge_facts() {
 fn conditions_match_the_team_the_mailbox_and_the_subject() {
     let is = |world: &World, fact: &str, value: &str| {
         let condition = Condition { fact: fact.into(), test: Predicate::Is(vec![value.into()]) };
-        context(world, None).unwrap().matches(&[RuleCondition::new(condition)])
+        context(world, None).unwrap().matches(&[condition])
     };
     let sales = SALES.to_string();
     let facts = [("mailbox", "shop"), ("subject", "Late Parcel"), ("team", sales.as_str())];
@@ -317,7 +320,7 @@ fn conditions_see_all_parts_of_a_long_email_and_its_whole_subject() {
         let reply = world.shard.apply(&world.rows, 1_000, command).unwrap().reply;
         assert!(!matches!(reply, Reply::Rejected(_)), "{reply:?}");
     }
-    let contains = |fact: &str, part: &str| RuleCondition::any_of(fact.into(), vec![Predicate::Contains(part.into())]);
+    let contains = |fact: &str, part: &str| Condition { fact: fact.into(), test: Predicate::Contains(part.into()) };
     let conditions = [contains("text", "cancel my order"), contains("subject", "urgent")];
     let anchors = world.shard.recent_anchors(&world.rows, session(1), Trigger::VisitorMessage, 9).unwrap();
     assert!(
@@ -334,8 +337,7 @@ fn rule_on_business_hours_never_fits_before_they_are_read() {
         trigger: Trigger::VisitorMessage,
         after_ms: 0,
         since_ms: 0,
-        conditions: Vec::new(),
-        when_open: Some(false),
+        conditions: vec![Condition { fact: "business_hours".into(), test: Predicate::Open(false) }],
         actions: resolve(),
     };
     assert!(rule.needs_hours(&context, 0));
@@ -466,7 +468,6 @@ fn sla_rule_runs_once_per_breach_however_often_the_customer_writes() {
         after_ms: 0,
         since_ms: 0,
         conditions: Vec::new(),
-        when_open: None,
         actions: vec![RuleAction::Say("Sorry for the wait".into())],
     };
     let applies = |world: &World, rule: &Rule| rule.due_ms(&context(world, None).unwrap()).is_some();

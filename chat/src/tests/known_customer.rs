@@ -3,15 +3,15 @@
 use super::bots::{BOT, candidate};
 use super::directory::{MIA, PHONE, add, customer, erase, on_channel, run, world};
 use super::world::{SITE, World, close, open, say, session};
+use crate::KnownCustomer;
 use crate::limits::FACTS_MAX;
-use crate::{KnownCustomer, RuleCondition};
 use proto::ids::{TeamId, VisitorId};
 use proto::log::command::{Command, Party};
 use proto::model::bot::BotCandidate;
 use proto::model::customer::{CopiedAttributes, CustomerChange, SessionDetails, Trust};
 use proto::model::desk::{About, Condition, Predicate, Route, SiteRules, TeamRules};
 use proto::model::identity::SignedIdentity;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 const VIP: TeamId = TeamId(2);
 
@@ -91,7 +91,7 @@ fn page_fact_never_stands_in_for_an_attribute() {
         assert_eq!(treatment(&world), (has_bot, false), "versions {stored_in} and {asked_in}");
         assert_eq!(details(&mut world).facts["page"], "/cart");
         let context = world.shard.rule_context(&world.rows, session(1), Some(1)).unwrap().unwrap();
-        assert!(!context.matches(&[RuleCondition::new(is_gold())]));
+        assert!(!context.matches(&[is_gold()]));
     }
 }
 
@@ -205,7 +205,7 @@ fn views_follow_the_trust_in_the_sender() {
     let mut context = world.shard.rule_context(&world.rows, session(1), Some(1)).unwrap().unwrap();
     let root =
         [SessionDetails { attributes: pairs(&[("name", "Mia"), ("plan", "gold")]), ..SessionDetails::default() }];
-    let conditions = [RuleCondition::new(is_gold())];
+    let conditions = [is_gold()];
     for (trust, internal, disclosed) in
         [(Trust::Verified, "Mia", "Mia"), (Trust::Unverified, "Mia", "mp77"), (Trust::Failed, "mp77", "mp77")]
     {
@@ -214,7 +214,7 @@ fn views_follow_the_trust_in_the_sender() {
         assert_eq!(context.visitor_value("name").as_deref(), Some(internal));
         assert_eq!(context.disclosed_value("name").as_deref(), Some(disclosed));
         assert_eq!(context.matches(&conditions), trust != Trust::Failed);
-        assert_eq!(context.matches_disclosed(&conditions), trust == Trust::Verified);
+        assert_eq!(context.matches_disclosed(&conditions, &BTreeSet::new()), trust == Trust::Verified);
         let copy = context.customer.copy_for(&own, &[is_gold().fact]);
         let attributes = if trust == Trust::Failed { BTreeMap::new() } else { root[0].attributes.clone() };
         assert_eq!(copy, CopiedAttributes { attributes, is_disclosed: trust == Trust::Verified });

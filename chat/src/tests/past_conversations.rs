@@ -6,12 +6,12 @@ use crate::automation::{Rule, RuleSite};
 use crate::inbox::entry::InboxEntry;
 use crate::state::keys;
 use crate::state::rows::InboxRow;
-use crate::{InboxFilter, ListedConversation, NumberKey, PastConversationRow, Reply, RowKind, RuleCondition};
+use crate::{InboxFilter, ListedConversation, NumberKey, PastConversationRow, Reply, RowKind};
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{Command, Party};
 use proto::model::action::Act;
 use proto::model::automation::{AutomationTrigger as Trigger, RuleAction};
-use proto::model::desk::{Channel, Predicate};
+use proto::model::desk::{Channel, Condition, Predicate};
 use proto::model::ticket::TicketChange;
 use proto::peer::report::{ConversationSummary, ConversationTimes};
 use proto::peer::search::Standing;
@@ -145,18 +145,9 @@ fn rule_on_a_new_conversation_sees_the_labels_of_earlier_ones() {
     let mut context = world.shard.rule_context(&world.rows, session(1), Some(anchors[0])).unwrap().unwrap();
     context.earlier_labels = labels(SITE);
     let runs = |trigger, label: &str| {
-        let conditions = vec![RuleCondition::any_of("label".into(), vec![Predicate::Is(vec![label.into()])])];
+        let conditions = vec![Condition { fact: "label".into(), test: Predicate::Is(vec![label.into()]) }];
         let actions = Vec::new();
-        let rule = Rule {
-            name: "VIP".into(),
-            order: 0,
-            trigger,
-            after_ms: 0,
-            since_ms: 0,
-            conditions,
-            when_open: None,
-            actions,
-        };
+        let rule = Rule { name: "VIP".into(), order: 0, trigger, after_ms: 0, since_ms: 0, conditions, actions };
         rule.due_ms(&context).is_some()
     };
     assert!(runs(Trigger::VisitorStarted, "Day 1") && runs(Trigger::VisitorOpened, "day 2"));
@@ -195,8 +186,7 @@ fn rule_says_nothing_if_only_an_undisclosed_earlier_label_matches() {
         trigger: Trigger::VisitorStarted,
         after_ms: 0,
         since_ms: 0,
-        conditions: vec![RuleCondition::any_of("label".into(), vec![Predicate::Is(vec!["vip".into()])])],
-        when_open: None,
+        conditions: vec![Condition { fact: "label".into(), test: Predicate::Is(vec!["vip".into()]) }],
         actions: vec![RuleAction::Say("Welcome back".into())],
     };
     // Another thread has the label. The sender is not verified, so only the labels of their own session are disclosed.

@@ -219,6 +219,26 @@ fn routes_match_encoded_urls_from_version_3() {
 }
 
 #[test]
+fn routes_ignore_case_from_version_7() {
+    let mut desk = Desk::new();
+    desk.team(SALES, TeamRules::default());
+    desk.team(CARE, TeamRules::default());
+    let billing = Condition { fact: "page".into(), test: Predicate::Contains("billing".into()) };
+    let route = Route { when: vec![billing], team: Some(SALES), ..Route::default() };
+    let others = Route { team: Some(CARE), ..Route::default() };
+    let rules = SiteRules { routes: vec![route, others], ..SiteRules::default() };
+    assert_eq!(desk.world.reply(Command::PutSite { site: SITE, rules }), Reply::Done);
+    desk.seat(1, 100, &[SALES], &[]);
+    desk.seat(2, 100, &[CARE], &[]);
+    let facts = vec![("page".to_owned(), "https://shop.example/Account/Billing".to_owned())];
+    for (version, id, agent) in [(6, 1, 2), (7, 2, 1)] {
+        desk.world.apply(Command::SetShardVersion { version });
+        desk.want(id, RoutingRequest { facts: facts.clone(), ..RoutingRequest::default() });
+        assert_eq!(desk.assignments(), [(id, agent, true)], "version {version}");
+    }
+}
+
+#[test]
 fn channel_condition_ignores_a_page_fact_of_the_same_name() {
     let mut desk = Desk::new();
     desk.team(SALES, TeamRules::default());
@@ -413,6 +433,8 @@ fn invalid_rules_are_rejected_and_change_nothing() {
         seat(SeatRules { teams: vec![TeamId(u32::MAX)], ..SEAT_DEFAULT }),
         route(Predicate::Is(names(&["b", "a"]))),
         route(Predicate::Contains(String::new())),
+        route(Predicate::Matches(names(&[""]))),
+        route(Predicate::Any(0)),
     ] {
         let reply = desk.world.reply(command.clone());
         assert!(matches!(reply, Reply::Rejected(Rejection::RulesInvalid(_))), "{command:?}: {reply:?}");

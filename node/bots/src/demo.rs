@@ -4,9 +4,10 @@ use super::Bots;
 use super::settings::{BotSettings, StoredBot};
 use knowledge::Entry;
 use node_sockets::calls::meta::META_TIMEOUT;
-use node_sockets::site::routing::ConditionView;
+use node_sockets::conditions::ConditionView;
 use proto::log::command::{Command, MetaCommand, Target};
 use proto::model::connector::{ConnectorKey, ConnectorKind};
+use proto::model::desk::Predicate;
 use proto::model::resources::ItemKind;
 use proto::peer::{MetaReply, ShardCall, ShardReply};
 use std::sync::Arc;
@@ -37,8 +38,7 @@ async fn try_seed(bots: &Bots) -> Option<()> {
     let items = knowledge::demo_entries().into_iter().chain(knowledge::demo_flows()).map(item).collect();
     let entries = Command::PutResources { site, kind: ItemKind::Knowledge, items };
     (bots.call(Target::Desk(site), ShardCall::Propose(entries)).await == ShardReply::Done).then_some(())?;
-    let on_shop_pages =
-        ConditionView { fact: "page".into(), is: None, starts_with: None, contains: Some(SHOP_PARAMETER.into()) };
+    let on_shop_pages = ConditionView::new("page", Predicate::Contains(SHOP_PARAMETER.into()));
     let settings = BotSettings {
         // A name, because it is not translated.
         display_name: "Moss".into(),
@@ -68,7 +68,6 @@ pub(crate) fn update_condition(name: &str, settings: &mut BotSettings) {
 mod tests {
     use super::*;
     use crate::settings::Bot;
-    use proto::model::desk::Predicate;
     use serde_json::json;
 
     /// Whether a stored bot whose condition on the page has the text `stored` looks for `expected`.

@@ -5,7 +5,7 @@ use super::patterns::CompiledPatterns;
 use bots::{CustomText, Steps};
 use chat::limits::{CHOICES_MAX, DEVICE_BYTES_MAX};
 use knowledge::detect::{LineClass, Phrases};
-use node_sockets::site::routing::ConditionView;
+use node_sockets::conditions::{ConditionView, normalized};
 use proto::ids::{BotId, TeamId};
 use proto::model::bot::{BotCandidate, BotDesk, BotParameters};
 use proto::model::desk::Condition;
@@ -168,15 +168,11 @@ pub fn bot_id(name: &str) -> BotId {
     BotId(xxh3_64(name.as_bytes()) >> 16)
 }
 
-/// Checks the conditions of a bot or an experiment.
+/// The conditions of a bot or an experiment, as commands carry them.
 pub(crate) fn conditions(views: &[ConditionView]) -> Result<Vec<Condition>, String> {
-    let condition =
-        |view: &ConditionView| view.clone().with_normalized_host().condition().map_err(|problem| problem.detail);
-    let when: Vec<Condition> = views.iter().map(condition).collect::<Result<_, _>>()?;
-    if when.iter().any(|condition| condition.fact.is_empty())
-        || proto::codec::encode_bare(&when).len() > CONDITIONS_BYTES_MAX
-    {
-        return Err("each condition needs a fact, and all conditions together must be at most 2 KiB".to_owned());
+    let when = normalized(views).ok_or("when: a condition needs exactly one operator")?;
+    if proto::codec::encode_bare(&when).len() > CONDITIONS_BYTES_MAX {
+        return Err("when: all conditions together must be at most 2 KiB".to_owned());
     }
     Ok(when)
 }
@@ -250,7 +246,6 @@ impl BotSettings {
                 "display_name must be one line of at most 64 bytes"
             }
             () if !(0.0..=1.0).contains(&self.threshold) => "threshold must be 0 to 1",
-            () if self.when.len() > 32 => "a bot can have at most 32 conditions",
             () if self.patterns.len() > PATTERNS_MAX => "a bot can have at most 16 patterns",
             () if self.plugins.len() > 4 => "a bot can have at most 4 plug-ins",
             () if !(5..=300).contains(&self.answer_s) => "answer_s must be 5 to 300",

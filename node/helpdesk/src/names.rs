@@ -158,7 +158,7 @@ fn for_each_name(
 ) -> Result<(), Problem> {
     match (body, field) {
         // These objects have user-defined keys. For example, an attribute can be named `team`.
-        (Value::Object(_), "attributes" | "campaign" | "facts" | "greeting" | "topics") => Ok(()),
+        (Value::Object(_), "attributes" | "facts" | "greeting" | "topics") => Ok(()),
         (Value::Object(fields), _) => {
             fields.iter_mut().try_for_each(|(field, value)| for_each_name(value, field, change))
         }
@@ -201,7 +201,7 @@ mod tests {
     fn names_are_replaced_wherever_a_body_has_agents_and_teams() {
         let mut body = json!({"agent": "olga", "text": "team", "note": {"text": "agent", "mentions": ["ann", "a4"]},
             "routes": [{"team": "sales", "when": [{"fact": "team", "is": ["x"]}]}], "teams": ["care"], "team": null,
-            "when": {"attributes": {"team": "gold"}}});
+            "visitor": {"attributes": {"team": "gold"}}});
         let mut seen = Vec::new();
         let mut change = |kind: Kind, text: &mut String| -> Result<(), Problem> {
             seen.push((kind, text.clone()));

@@ -35,6 +35,7 @@ pub fn routes() -> Vec<Route<Access>> {
         routing::desk::routes(),
         routing::rules::routes(),
         routing::dry_run::routes(),
+        routing::facts::routes(),
         routing::seat::routes(),
         routing::sla::routes(),
         content::canned::routes(),

@@ -4,6 +4,7 @@
 pub mod attachment_urls;
 pub mod calls;
 pub mod compression;
+pub mod conditions;
 pub mod connection;
 pub mod identity;
 pub mod notices;

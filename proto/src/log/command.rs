@@ -11,7 +11,7 @@ use crate::model::automation::RuleRun;
 use crate::model::bot::{BotAnswer, BotCandidate, HandoffReason};
 use crate::model::channel::ChannelChange;
 use crate::model::customer::CustomerChange;
-use crate::model::desk::{About, SeatRules, SeatState, SiteRules, TeamRules};
+use crate::model::desk::{About, SeatRules, SeatState, SiteRules, TeamRules, needs_conditions};
 use crate::model::dialog::DialogRecord;
 use crate::model::directory::DirectoryChange;
 use crate::model::email::EmailChange;
@@ -342,6 +342,12 @@ impl Command {
             | Command::PutResources { kind, .. }
             | Command::ReplaceResources { kind, .. } => kind.version(),
             Command::Customer { change, .. } if change.needs_claims() => Feature::Claims.since(),
+            Command::PutSite { rules, .. } if rules.needs_conditions() => Feature::Conditions.since(),
+            Command::PutSiteIfUnchanged { rules, .. } if rules.needs_conditions() => Feature::Conditions.since(),
+            Command::SendOpening { bots, .. } if bots.iter().any(|bot| needs_conditions(&bot.when)) => {
+                Feature::Conditions.since()
+            }
+            Command::Experiment { step, .. } if step.needs_conditions() => Feature::Conditions.since(),
             Command::OpenSession { .. }
             | Command::Send { .. }
             | Command::Cursor { .. }

@@ -180,7 +180,7 @@ pub struct Route {
     pub priority: u8,
 }
 
-/// A condition on the value of a fact.
+/// A condition on the value of a fact. `chat::conditions` evaluates a list of them.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Condition {
     pub fact: String,
@@ -193,6 +193,53 @@ pub enum Predicate {
     Is(Vec<String>),
     StartsWith(String),
     Contains(String),
+    /// This variant and the following ones are in commands from format version 7.
+    IsNot(Vec<String>),
+    ContainsAny(Vec<String>),
+    ContainsNone(Vec<String>),
+    /// The value must match one of these patterns, in which `*` stands for any text.
+    Matches(Vec<String>),
+    /// A decimal number.
+    AtLeast(String),
+    /// A decimal number.
+    AtMost(String),
+    IsSet(bool),
+    /// Whether the site must be within its business hours.
+    Open(bool),
+    /// Starts a group, and has no fact: one of this many following conditions must hold. The list stays flat, so that
+    /// decoding never recurses.
+    Any(u8),
+}
+
+impl Predicate {
+    /// Whether a fact without a value meets it.
+    pub fn is_negated(&self) -> bool {
+        matches!(self, Predicate::IsNot(_) | Predicate::ContainsNone(_) | Predicate::IsSet(false))
+    }
+}
+
+/// Splits a list of conditions into its clauses. A clause is one condition, or the alternatives of a group.
+pub fn clauses(mut when: &[Condition]) -> impl Iterator<Item = &[Condition]> {
+    std::iter::from_fn(move || {
+        let (first, rest) = when.split_first()?;
+        let (clause, later) = match first.test {
+            Predicate::Any(count) => rest.split_at(rest.len().min(usize::from(count))),
+            _ => when.split_at(1),
+        };
+        when = later;
+        Some(clause)
+    })
+}
+
+/// Whether a command with these conditions needs `Feature::Conditions`.
+pub fn needs_conditions(when: &[Condition]) -> bool {
+    when.iter().any(|one| !matches!(one.test, Predicate::Is(_) | Predicate::StartsWith(_) | Predicate::Contains(_)))
+}
+
+impl SiteRules {
+    pub fn needs_conditions(&self) -> bool {
+        self.routes.iter().any(|route| needs_conditions(&route.when))
+    }
 }
 
 /// Whether an agent gets new conversations. Clients use the same names, in lower case.

@@ -3,7 +3,7 @@
 
 use crate::ids::{AttachmentId, TeamId};
 use crate::model::bot::BotCandidate;
-use crate::model::desk::Condition;
+use crate::model::desk::{Condition, needs_conditions};
 use crate::text::Text;
 use bincode::{Decode, Encode};
 
@@ -53,4 +53,19 @@ pub enum ExperimentStep {
     },
     /// Counts a conversion for those of these experiments in which the visitor is enrolled.
     Convert { experiments: Vec<u64> },
+}
+
+impl ExperimentStep {
+    /// Whether it needs `Feature::Conditions`.
+    pub fn needs_conditions(&self) -> bool {
+        let in_bots = |bots: &[BotCandidate]| bots.iter().any(|bot| needs_conditions(&bot.when));
+        let in_assignment = |one: &Assignment| needs_conditions(&one.when) || one.bots.as_deref().is_some_and(in_bots);
+        match self {
+            ExperimentStep::Enroll(assignment) => in_assignment(assignment),
+            ExperimentStep::Send { opening, .. } => {
+                in_bots(&opening.bots) || opening.assignments.iter().any(in_assignment)
+            }
+            ExperimentStep::Convert { .. } => false,
+        }
+    }
 }

@@ -7,6 +7,7 @@ mod appearance;
 pub mod attachments;
 mod automations;
 mod complaints;
+mod conditions;
 mod conversation;
 mod customer_links;
 mod customers;

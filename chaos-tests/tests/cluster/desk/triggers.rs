@@ -36,12 +36,16 @@ async fn trigger_fires_once_despite_a_failover_and_a_reconnect() -> anyhow::Resu
     let mut desk = Desk::start(&[]).await?;
     let hostile = "Which size, {{visitor.name|you}}? <script>alert(1)</script>";
     let shoes = json!({ "text": hostile, "speaks_as": "Ada", "priority": 1,
-        "when": { "page": ["*/shoes*"], "page_s": 20, "scroll": 50, "visits_min": 2, "online": true } });
+        "when": [{ "fact": "page", "matches": ["*/shoes*"] }, { "fact": "visit.page_s", "at_least": 20 },
+            { "fact": "visit.scroll", "at_least": 50 }, { "fact": "visit.count", "at_least": 2 },
+            { "fact": "online", "is": ["true"] }] });
+    let in_shop = json!([{ "fact": "page", "starts_with": "https://shop.example/" }]);
+    let is_gold = json!([{ "fact": "attribute.plan", "is": ["gold"] }]);
     ensure!(desk.call(&desk.ann_token, "PUT", "/v1/triggers/shoes", Some(shoes.clone())).await?.status == 403);
     for (name, body, status) in [
         ("shoes", shoes, 200),
-        ("any", json!({ "text": "Hello", "again": "visit", "when": { "page": ["https://shop.example/*"] } }), 200),
-        ("gold", json!({ "text": "Dear customer", "priority": 9, "when": { "attributes": { "plan": "gold" } } }), 200),
+        ("any", json!({ "text": "Hello", "again": "visit", "when": in_shop }), 200),
+        ("gold", json!({ "text": "Dear customer", "priority": 9, "when": is_gold }), 200),
         ("off", json!({ "text": "Hello", "enabled": false }), 200),
         ("wrong", json!({ "text": "" }), 422),
         // The name is too long for a page to request.
@@ -218,7 +222,7 @@ async fn check_declined_and_absent_visitors(desk: &Desk, addrs: &[String], bob_t
 async fn location_comes_from_the_forwarded_address_and_feeds_triggers() -> anyhow::Result<()> {
     let geo_file = "../node/testdata/places.mmdb";
     let desk = Desk::start(&["--geo-file", geo_file, "--trusted-proxy", "127.0.0.0/8"]).await?;
-    let kia_ora = json!({ "text": "Kia ora", "when": { "country": ["NZ"] } });
+    let kia_ora = json!({ "text": "Kia ora", "when": [{ "fact": "country", "is": ["NZ"] }] });
     desk.call_ok(&desk.owner, "PUT", "/v1/triggers/kia-ora", Some(kia_ora)).await?;
     for (from, country, city, trigger_count) in [
         (Some("192.0.2.77"), json!("NZ"), json!("Wellington"), 1),

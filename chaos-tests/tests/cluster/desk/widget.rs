@@ -46,10 +46,11 @@ async fn widget_configuration_reflects_agents_triggers_bots_teams_and_email() ->
     put("/v1/me/seat", json!({ "state": "away" })).await?;
     configuration_has(addr, json!({ "available": false })).await?;
 
-    let wrong = json!({ "text": "x", "when": { "page_s": "20" } });
-    for (path, body, field) in
-        [("/v1/triggers/t", wrong, "when.page_s"), ("/v1/mail", json!({ "missed_after_s": 2.5 }), "missed_after_s")]
-    {
+    let wrong = json!({ "text": "x", "when": [{ "fact": "visit.page_s", "at_least": "20" }] });
+    for (path, body, field) in [
+        ("/v1/triggers/t", wrong, "when[0].at_least"),
+        ("/v1/mail", json!({ "missed_after_s": 2.5 }), "missed_after_s"),
+    ] {
         let refused = json_of(&call(addr, &owner, "PUT", path, Some(&body)).await?)?;
         ensure!(
             refused["detail"].as_str().is_some_and(|detail| detail.starts_with(&format!("{field}: "))),

@@ -47,13 +47,14 @@ impl DataSeeder<'_> {
 
     async fn rules(&self) -> anyhow::Result<()> {
         let agent = self.agent;
+        let after_20_s = json!([{ "fact": "visit.page_s", "at_least": 20 }]);
         for (method, path, body) in [
             ("PUT", "/v1/teams/t2".to_owned(), json!({ "name": "Sales" })),
             ("PUT", format!("/v1/seats/{agent}"), json!({ "capacity": 7, "teams": ["t2"], "skills": ["zh"] })),
             ("PUT", "/v1/attributes/visitor/plan".to_owned(), json!({ "type": "choice", "options": ["free", "pro"] })),
             ("PUT", "/v1/canned/hello".to_owned(), json!({ "text": "Hello {{visitor.name|you}}" })),
             ("PUT", "/v1/macros/done".to_owned(), json!({ "actions": [{ "label": "done" }, { "close": "solved" }] })),
-            ("PUT", "/v1/triggers/size".to_owned(), json!({ "text": "Which size?", "when": { "page_s": 20 } })),
+            ("PUT", "/v1/triggers/size".to_owned(), json!({ "text": "Which size?", "when": after_20_s })),
             ("PUT", "/v1/views/urgent".to_owned(), json!({ "filters": { "label": "vip" } })),
             ("PUT", "/v1/blocklist/casino".to_owned(), json!({ "word": "casino" })),
             ("PUT", "/v1/settings".to_owned(), json!({ "retention_days": 3650, "archive_after_days": 30 })),

@@ -2,7 +2,6 @@
 
 use crate::site::{DETAIL, SITE, Site};
 use channels::testing::ready;
-use chat::RuleCondition;
 use chat::automation::{Rule, RulePass, RuleSite};
 use host::Host;
 use proto::ids::{AgentId, SessionId};
@@ -96,24 +95,15 @@ impl RuleSite for Site {
     }
 }
 
-fn rule(name: &str, trigger: Trigger, conditions: Vec<RuleCondition>, action: RuleAction) -> Rule {
-    Rule {
-        name: name.into(),
-        order: 0,
-        trigger,
-        after_ms: 0,
-        since_ms: 0,
-        conditions,
-        when_open: None,
-        actions: vec![action],
-    }
+fn rule(name: &str, trigger: Trigger, conditions: Vec<Condition>, action: RuleAction) -> Rule {
+    Rule { name: name.into(), order: 0, trigger, after_ms: 0, since_ms: 0, conditions, actions: vec![action] }
 }
 
-fn is(fact: &str, any: &[&str]) -> RuleCondition {
+fn is(fact: &str, any: &[&str]) -> Condition {
     let test = Predicate::Is(any.iter().map(ToString::to_string).collect());
-    RuleCondition::new(Condition { fact: fact.into(), test })
+    Condition { fact: fact.into(), test }
 }
 
-fn contains(fact: &str, part: &str) -> RuleCondition {
-    RuleCondition::new(Condition { fact: fact.into(), test: Predicate::Contains(part.into()) })
+fn contains(fact: &str, part: &str) -> Condition {
+    Condition { fact: fact.into(), test: Predicate::Contains(part.into()) }
 }

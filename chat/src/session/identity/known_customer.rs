@@ -3,7 +3,7 @@
 //! Invariant: only a signed-in visitor or a channel's sender has a copy of more than the name. An erasure removes it.
 
 use crate::apply::{Shard, Work};
-use crate::desk::matches_all;
+use crate::conditions::matches_all;
 use crate::earlier::OldFeature;
 use crate::known_customer::{ATTRIBUTE_PREFIX, NAME, attribute_fact, names_attribute};
 use crate::limits::{ATTRIBUTE_BYTES_MAX, ATTRIBUTE_NAME_BYTES_MAX, ATTRIBUTES_MAX};
@@ -16,7 +16,7 @@ use crate::state::state_hash::Note;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{DetailName, Mail};
 use proto::model::customer::{CopiedAttributes, SenderAddress, SessionDetails, Trust};
-use proto::model::desk::{Channel, Condition, RoutingRequest};
+use proto::model::desk::{Channel, Condition, RoutingRequest, clauses};
 use std::collections::BTreeMap;
 
 impl Shard {
@@ -37,7 +37,8 @@ impl Shard {
     /// `ApplyError` when rows cannot be read.
     pub fn route_facts(&self, rows: &dyn Rows, site: SiteId) -> Result<Vec<String>, ApplyError> {
         self.read_desk(rows, site, |desk| {
-            Ok(desk.rules.routes.iter().flat_map(|route| &route.when).map(|when| when.fact.clone()).collect())
+            let all = desk.rules.routes.iter().flat_map(|route| clauses(&route.when)).flatten();
+            Ok(all.map(|when| when.fact.clone()).collect())
         })
     }
 

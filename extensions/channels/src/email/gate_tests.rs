@@ -34,16 +34,7 @@ impl RuleSite for Shop {
 
 fn rule(actions: Vec<RuleAction>) -> Rule {
     let trigger = AutomationTrigger::VisitorMessage;
-    Rule {
-        name: "Acknowledge".into(),
-        order: 0,
-        trigger,
-        after_ms: 0,
-        since_ms: 0,
-        conditions: Vec::new(),
-        when_open: None,
-        actions,
-    }
+    Rule { name: "Acknowledge".into(), order: 0, trigger, after_ms: 0, since_ms: 0, conditions: Vec::new(), actions }
 }
 
 impl Desk {

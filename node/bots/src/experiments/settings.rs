@@ -4,7 +4,7 @@
 use crate::settings::conditions;
 use chat::limits::LABEL_BYTES_MAX;
 use chat::text::is_same;
-use node_sockets::site::routing::ConditionView;
+use node_sockets::conditions::ConditionView;
 use proto::codec::encode_bare;
 use proto::ids::{SessionId, TeamId};
 use proto::model::experiment::Assignment;

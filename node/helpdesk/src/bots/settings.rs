@@ -19,6 +19,8 @@ use node_services::http::route::Route;
 use node_services::http::updates::{ConnectorSnapshot, retry_on_conflict};
 use node_services::resources::{checked_name, remove_where, write_many};
 use node_sockets::calls::meta::catch_up;
+use node_sockets::conditions::check;
+use node_sockets::conditions::facts::FactUse;
 use proto::ids::{BotId, SiteId};
 use proto::log::command::{AgentRole, MetaCommand};
 use proto::model::action::Act;
@@ -158,6 +160,7 @@ async fn try_set(
     let (name, stored) = existing
         .map_or_else(|| (path.name.clone(), StoredBot::default()), |bot| (bot.name.clone(), bot.stored.clone()));
     let settings: BotSettings = patch.ignoring(&["name", "id", "model"]).apply(Some(&stored.settings))?;
+    check("when", &settings.when, &stored.settings.when, FactUse::Bots, app.cluster.version())?;
     if settings.llm != stored.settings.llm && settings.llm.as_ref().is_some_and(|llm| bots.llm(site, llm).is_none()) {
         return Err(Problem::refused("llm: no such connector"));
     }

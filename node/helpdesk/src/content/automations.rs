@@ -103,7 +103,9 @@ async fn set(
         let settings = patch.apply(before.as_ref().map(|rule| &rule.settings))?;
         let stored_texts = before.as_ref().map(|rule| texts(&rule.settings)).unwrap_or_default();
         variables::check(&texts(&settings), &stored_texts).map_err(Problem::refused)?;
-        settings.validate().map(|()| StoredAutomation::replacing(before.as_ref(), settings, now_ms()))
+        let stored_when = before.as_ref().map(|rule| rule.settings.when.as_slice()).unwrap_or_default();
+        let valid = settings.validate(stored_when, app.cluster.version());
+        valid.map(|()| StoredAutomation::replacing(before.as_ref(), settings, now_ms()))
     };
     let (name, rule) = resources::update(&app, site, ItemKind::Rule, &name, change).await?;
     Ok(Json(AutomationView { name, settings: rule.settings }))
@@ -132,7 +134,7 @@ async fn preview(
     Tenant(site): Tenant,
     Named(settings): Named<AutomationSettings>,
 ) -> Answer<AutomationPreview> {
-    settings.validate()?;
+    settings.validate(&[], app.cluster.version())?;
     let request = RulePreviewRequest { site, settings };
     let parts: Vec<PartialPreview> = ask_leaders(&app, &request).await?;
     let mut matches: Vec<(u64, SessionId)> = parts.iter().flat_map(|part| part.matches.iter().copied()).collect();

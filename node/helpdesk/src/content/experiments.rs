@@ -23,6 +23,8 @@ use node_services::http::route::Route;
 use node_services::http::updates::{ConnectorSnapshot, retry_on_conflict};
 use node_services::resources::checked_name;
 use node_sockets::calls::meta::{catch_up, read_meta};
+use node_sockets::conditions::check;
+use node_sockets::conditions::facts::FactUse;
 use proto::ids::SiteId;
 use proto::log::command::{AgentRole, MetaCommand};
 use proto::model::connector::{ConnectorKey, ConnectorKind};
@@ -120,6 +122,7 @@ async fn try_set(
     let found = find(app, site, checked_name(&path.name)?).await;
     let mut experiment = found.unwrap_or_else(|| Experiment::new(path.name.clone(), now_ms()));
     let mut settings = patch.ignoring(&["name", "started_ms"]).apply(Some(&experiment.settings))?;
+    check("when", &settings.when, &experiment.settings.when, FactUse::Experiments, app.cluster.version())?;
     // Deleted bots and teams stay valid here, so that the experiment can still be turned off.
     let old = &experiment.settings.variants;
     let mut bots: Vec<String> = old.iter().filter_map(|variant| variant.bot.clone()).collect();

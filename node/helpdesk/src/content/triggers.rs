@@ -15,11 +15,14 @@ use node_services::http::extractors::Answer;
 use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_services::resources;
-use node_sockets::triggers::Rule;
+use node_sockets::conditions::check;
+use node_sockets::conditions::facts::FactUse;
+use node_sockets::triggers::{Rule, replacement};
 use proto::client::limits::TRIGGER_BYTES_MAX;
 use proto::log::command::AgentRole;
 use proto::model::resources::ItemKind;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
 
@@ -104,18 +107,27 @@ async fn set(
     if name.len() > TRIGGER_BYTES_MAX {
         return Err(Problem::refused("a trigger name must be at most 64 bytes"));
     }
+    if let Some(when) = patch.get("when").filter(|when| when.is_object()) {
+        let advice = replacement(when).map(|list| format!(": send {list}")).unwrap_or_default();
+        return Err(Problem::bad_request(format!("when: must be a list of conditions{advice}")));
+    }
     // Concurrent requests can exceed the limit by one, which is harmless.
     let all: Vec<(String, Rule)> = resources::all(&app, site, ItemKind::Trigger).await?;
     if all.iter().filter(|(known, _)| !is_same(known, &name)).count() >= TRIGGERS_MAX {
         return Err(Problem::refused("a site can have at most 100 triggers"));
     }
-    let change = async |stored: Option<Rule>| {
+    let version = app.cluster.version();
+    let change = async |stored: Option<Value>| {
+        let stored: Option<Rule> = stored.and_then(|stored| serde_json::from_value(stored).ok());
         let rule = patch.apply(stored.as_ref())?;
         let stored_text = stored.as_ref().map_or("", |before| before.text.as_str());
         proto::variables::check(&[&rule.text], &[stored_text]).map_err(Problem::refused)?;
-        rule.fault().map_or(Ok(rule), |fault| Err(Problem::refused(fault)))
+        let stored_when = stored.as_ref().map(|before| before.when.as_slice()).unwrap_or_default();
+        check("when", &rule.when, stored_when, FactUse::Triggers, version)?;
+        rule.fault().map_or_else(|| rule.to_stored(version), |fault| Err(Problem::refused(fault)))
     };
-    let (name, rule) = resources::update(&app, site, ItemKind::Trigger, &name, change).await?;
+    let (name, stored) = resources::update(&app, site, ItemKind::Trigger, &name, change).await?;
+    let rule = serde_json::from_value(stored).map_err(|_| Problem::fault("the trigger could not be read back"))?;
     Ok(Json(TriggerView { name, rule }))
 }
 

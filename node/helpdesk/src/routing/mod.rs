@@ -2,6 +2,7 @@
 
 pub mod desk;
 pub mod dry_run;
+pub mod facts;
 pub mod rules;
 pub mod seat;
 pub mod sla;

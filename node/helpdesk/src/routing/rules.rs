@@ -17,7 +17,9 @@ use node_services::auth::access::{Access, Scope};
 use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_sockets::calls::shards::call_shard;
-use node_sockets::site::routing::{ConditionView, Rules};
+use node_sockets::conditions::facts::FactUse;
+use node_sockets::conditions::{ConditionView, check};
+use node_sockets::site::routing::Rules;
 use proto::ids::SiteId;
 use proto::log::command::{AgentRole, Command, Role, Target};
 use proto::model::ownership::OwnershipChange;
@@ -55,13 +57,15 @@ pub fn operator_routes() -> Vec<Route> {
     ]
 }
 
-/// Applies a request to the current rules.
-fn changed(current: &Rules, patch: &Patch<Rules>) -> Result<Rules, Problem> {
+/// Applies a request to the current rules, in a cluster at this format version.
+fn changed(current: &Rules, patch: &Patch<Rules>, version: u16) -> Result<Rules, Problem> {
     let mut rules = patch.apply(Some(current))?;
     // Only new routes get their URLs normalized as browsers do, because stored routes are compared byte for byte.
     if patch.get("routes").is_some() {
-        for route in &mut rules.routes {
-            route.when = route.when.drain(..).map(ConditionView::with_normalized_host).collect();
+        let stored: Vec<ConditionView> = current.routes.iter().flat_map(|route| route.when.clone()).collect();
+        for (at, route) in rules.routes.iter_mut().enumerate() {
+            check(&format!("routes[{at}].when"), &route.when, &stored, FactUse::Routes, version)?;
+            route.when.iter_mut().for_each(ConditionView::normalize_hosts);
         }
     }
     Ok(rules)
@@ -115,7 +119,7 @@ async fn set_rules(
             app.cluster.require(Feature::DeskDefaults).map_err(Problem::refused)?;
             return Err(Problem::unavailable("the upgrade is being finalized: try again in a moment"));
         }
-        let new = changed(&current, &patch)?;
+        let new = changed(&current, &patch, app.cluster.version())?;
         let ownership = new.ownership();
         if ownership.is_some_and(|rules| !(1..=OPEN_MAX_PER_AGENT).contains(&rules.capacity)) {
             return Err(Problem::refused(format!("ticket_limits.capacity must be 1 to {OPEN_MAX_PER_AGENT}")));
@@ -151,7 +155,7 @@ mod tests {
         let body = r#"{"routes":[{"when":[{"fact":"page","is":["https://Shop.example","/cart"]},
             {"fact":"page","starts_with":"HTTPS://Shop.example:443/Cart"},{"fact":"page","contains":"Shop"},
             {"fact":"page","starts_with":"https://Shop"}]}]}"#;
-        let rules = changed(&Rules::unset(), &serde_json::from_str(body).unwrap()).unwrap();
+        let rules = changed(&Rules::unset(), &serde_json::from_str(body).unwrap(), 7).unwrap();
         let when = &rules.routes[0].when;
         assert_eq!(when[0].is.as_deref(), Some(&["https://shop.example/".to_owned(), "/cart".to_owned()][..]));
         assert_eq!(when[1].starts_with.as_deref(), Some("https://shop.example/Cart"));

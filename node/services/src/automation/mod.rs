@@ -2,7 +2,6 @@
 //! Invariant: for a site without rules, no event and no conversation is read.
 
 mod catalog;
-mod condition;
 mod desk;
 mod elapsed;
 mod events;

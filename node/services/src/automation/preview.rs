@@ -49,12 +49,11 @@ pub fn local(
 ) -> Result<PartialPreview, Problem> {
     let rule = prepare(String::new(), StoredAutomation { settings, since_ms: 0 });
     let rule = rule.ok_or_else(|| Problem::refused("a condition is malformed"))?;
-    let hours = match rule.when_open {
-        Some(_) => {
-            let hours = Handle::current().block_on(BusinessHours::read(node, site));
-            Some(hours.ok_or_else(|| Problem::unavailable("the business hours cannot be read: try again"))?)
-        }
-        None => None,
+    let hours = if rule.tests_hours() {
+        let hours = Handle::current().block_on(BusinessHours::read(node, site));
+        Some(hours.ok_or_else(|| Problem::unavailable("the business hours cannot be read: try again"))?)
+    } else {
+        None
     };
     let mut found = PartialPreview::default();
     for shard in node.router.led() {

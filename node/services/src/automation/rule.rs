@@ -3,6 +3,7 @@
 use super::settings::{AutomationAction, AutomationSettings, AutomationTarget, StoredAutomation};
 use chat::automation::{Rule, RuleSite};
 use cluster::node::ClusterNode;
+use node_sockets::conditions::normalized;
 use node_sockets::push::Hub;
 use node_sockets::site::label_names::with_site_spelling;
 use proto::ids::{AgentId, SiteId};
@@ -12,18 +13,13 @@ use proto::model::automation::RuleAction;
 /// Returns `None` if a condition is malformed.
 pub(super) fn prepare(name: String, StoredAutomation { settings, since_ms }: StoredAutomation) -> Option<Rule> {
     let AutomationSettings { order, trigger, after_s, include_existing, when, actions, .. } = settings;
-    let mut conditions = Vec::new();
-    for condition in &when {
-        conditions.extend(condition.prepare().ok()?);
-    }
     Some(Rule {
         name,
         order,
         trigger,
         after_ms: u64::from(after_s.unwrap_or(0)) * 1_000,
         since_ms: if include_existing { 0 } else { since_ms },
-        conditions,
-        when_open: when.iter().find_map(|condition| condition.open),
+        conditions: normalized(&when)?,
         actions: actions.into_iter().map(action_of).collect(),
     })
 }

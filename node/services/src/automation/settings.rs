@@ -1,9 +1,10 @@
 //! An automation rule, as the API exposes it and the desk stores it.
 //! Invariant: a rule that fails `validate` is never stored.
 
-use super::condition::{AutomationCondition, validate_all};
 use chat::limits::{LABEL_BYTES_MAX, REASON_BYTES_MAX, RULE_ACTIONS_MAX, SNOOZE_MS_MAX};
 use node_base::http::problem::Problem;
+use node_sockets::conditions::facts::FactUse;
+use node_sockets::conditions::{ConditionView, check};
 use node_sockets::reads::tickets::TicketPriority;
 use proto::ids::{AgentId, TeamId};
 use proto::model::automation::AutomationTrigger;
@@ -33,11 +34,10 @@ pub struct AutomationSettings {
     /// Whether a rule on elapsed time also applies to conversations whose last message is older than the rule.
     #[serde(default)]
     pub include_existing: bool,
-    /// The conditions, which must all match. In addition to the facts of routing, they can test `state`, `team`,
-    /// `label`, `priority`, `mailbox`, `subject`, `text`, `rating` and `business_hours`.
+    /// The conditions, which must all match.
     #[serde(default)]
     #[schema(max_items = 32)]
-    pub when: Vec<AutomationCondition>,
+    pub when: Vec<ConditionView>,
     /// The actions, in the order they run. `snooze`, `waiting`, `spam`, `transfer` and `close` must be last.
     #[schema(min_items = 1, max_items = 16)]
     pub actions: Vec<AutomationAction>,
@@ -104,10 +104,11 @@ impl StoredAutomation {
 }
 
 impl AutomationSettings {
+    /// Validates a rule that replaces one with the conditions `stored`, in a cluster at this format version.
     /// # Errors
-    /// 422, with the reason.
-    pub fn validate(&self) -> Result<(), Problem> {
-        validate_all(&self.when)?;
+    /// 400 or 422, with the reason.
+    pub fn validate(&self, stored: &[ConditionView], version: u16) -> Result<(), Problem> {
+        check("when", &self.when, stored, FactUse::Automations, version)?;
         let is_silence = matches!(self.trigger, AutomationTrigger::VisitorSilent | AutomationTrigger::AgentSilent);
         let error = match () {
             () if is_silence && !self.after_s.is_some_and(|seconds| (1..=AFTER_S_MAX).contains(&seconds)) => {
@@ -172,7 +173,9 @@ mod tests {
     #[test]
     fn rules_that_could_not_run_are_refused() {
         assert!(
-            settings(&json!({ "trigger": "agent_silent", "after_s": 60, "include_existing": true })).validate().is_ok()
+            settings(&json!({ "trigger": "agent_silent", "after_s": 60, "include_existing": true }))
+                .validate(&[], 7)
+                .is_ok()
         );
         for wrong in [
             json!({ "trigger": "agent_silent" }),
@@ -186,7 +189,7 @@ mod tests {
             json!({ "actions": [{ "snooze": 0 }] }),
             json!({ "actions": [{ "label": "a\nb" }] }),
         ] {
-            assert!(settings(&wrong).validate().is_err(), "{wrong}");
+            assert!(settings(&wrong).validate(&[], 7).is_err(), "{wrong}");
         }
     }
 

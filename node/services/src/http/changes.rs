@@ -147,8 +147,9 @@ impl Changes {
 /// The names of the facts in a list of conditions. The values are left out, because they can be a customer's address or
 /// name.
 fn tested_facts(conditions: &Value) -> Option<Vec<String>> {
-    let names = conditions.as_array()?.iter().map(|condition| condition["fact"].as_str().map(masked));
-    names.collect()
+    let all = conditions.as_array()?.iter();
+    let all = all.flat_map(|one| one["any"].as_array().map_or(std::slice::from_ref(one), Vec::as_slice));
+    all.map(|condition| condition["fact"].as_str().map(masked)).collect()
 }
 
 /// A list as an object, with keys from 1.
@@ -207,6 +208,7 @@ mod tests {
         let email = json!({ "fact": "email", "is": ["mia@home.example"] });
         for (when, expected) in [
             (json!([subject, email]), json!([["subject"], ["subject", "email"]])),
+            (json!([{ "any": [email, subject] }]), json!([["subject"], ["email", "subject"]])),
             (json!([{ "fact": "subject", "contains": "Ann Lee" }]), json!([])),
         ] {
             let changes = patched(json!({ "when": [subject] }), json!({ "when": when })).await;

@@ -102,17 +102,17 @@ mod tests {
     fn a_wrong_type_is_refused_with_the_path_of_its_field() {
         for (json, start) in [
             (
-                r#"{"text":"x","when":{"page_s":20.0}}"#,
-                "when.page_s: invalid type: floating point `20.0`, expected a whole",
+                r#"{"text":"x","again":{"days":20.0}}"#,
+                "again.days: invalid type: floating point `20.0`, expected a whole",
             ),
-            ("{\n \"text\": \"{[\\\",:\",\n \"when\": {\"page_s\": \"20\"}\n}", "when.page_s: invalid type: string"),
-            (r#"{"text":"好","when":{"page":["a",7]}}"#, "when.page[1]: invalid type"),
-            (r#"{"when":{},"text":{"a":1}}"#, "text: invalid type: map"),
+            ("{\n \"text\": \"{[\\\",:\",\n \"again\": {\"days\": \"20\"}\n}", "again.days: invalid type: string"),
+            (r#"{"text":"好","when":[{"is":["a",7]}]}"#, "when[0].is[1]: invalid type"),
+            (r#"{"when":[],"text":{"a":1}}"#, "text: invalid type: map"),
             (
                 r#"{"text":"x","priority":300}"#,
                 "priority: invalid value: integer `300`, expected a whole number from 0 to 255",
             ),
-            (r#"{"text":"x","when":{"open":true,"moon":1}}"#, "when: unknown field `moon`"),
+            (r#"{"text":"x","when":[{"open":true,"moon":1}]}"#, "when[0]: unknown field `moon`"),
             (r#"{"priority":1}"#, "missing field `text`"),
         ] {
             let direct = describe(&serde_json::from_str::<Rule>(json).unwrap_err(), json.as_bytes()).detail;

@@ -107,18 +107,35 @@ impl<T: ToSchema> ToSchema for Patch<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use node_sockets::triggers::Rule;
+    use std::collections::BTreeMap;
+
+    #[derive(Serialize, Deserialize)]
+    #[serde(deny_unknown_fields)]
+    struct Setting {
+        text: String,
+        #[serde(default)]
+        enabled: bool,
+        #[serde(default)]
+        inner: Inner,
+    }
+
+    #[derive(Default, Serialize, Deserialize)]
+    #[serde(default, deny_unknown_fields)]
+    struct Inner {
+        pages: Vec<String>,
+        seconds: u32,
+        names: BTreeMap<String, String>,
+    }
 
     fn stored() -> Value {
-        let when = json!({ "page": ["/cart", "/pay"], "page_s": 20, "attributes": { "plan": "pro", "tier": "1" } });
-        let rule = json!({ "text": "Hi", "enabled": false, "speaks_as": "Ada", "again": { "days": 3 }, "when": when });
-        json!(serde_json::from_value::<Rule>(rule).unwrap())
+        let inner = json!({ "pages": ["/cart", "/pay"], "seconds": 20, "names": { "plan": "pro", "tier": "1" } });
+        json!({ "text": "Hi", "enabled": true, "inner": inner })
     }
 
     fn patched(stored: Option<Value>, patch: Value) -> Result<Value, String> {
-        let stored: Option<Rule> = stored.map(|rule| serde_json::from_value(rule).unwrap());
-        let patch: Patch<Rule> = serde_json::from_value(patch).unwrap();
-        patch.apply(stored.as_ref()).map(|rule| json!(rule)).map_err(|problem| problem.detail)
+        let stored: Option<Setting> = stored.map(|setting| serde_json::from_value(setting).unwrap());
+        let patch: Patch<Setting> = serde_json::from_value(patch).unwrap();
+        patch.apply(stored.as_ref()).map(|setting| json!(setting)).map_err(|problem| problem.detail)
     }
 
     #[test]
@@ -126,12 +143,11 @@ mod tests {
         assert_eq!(patched(Some(stored()), json!({})), Ok(stored()));
         for (patch, pointer, value) in [
             (json!({ "text": "Hello" }), "/text", json!("Hello")),
-            (json!({ "again": "visit" }), "/again", json!("visit")),
-            (json!({ "enabled": null }), "/enabled", json!(true)),
-            (json!({ "when": { "page_s": 5 } }), "/when/page_s", json!(5)),
-            (json!({ "when": { "page": ["/"] } }), "/when/page", json!(["/"])),
-            (json!({ "when": { "attributes": { "tier": null } } }), "/when/attributes", json!({ "plan": "pro" })),
-            (json!({ "when": { "attributes": {} } }), "/when/attributes", json!({})),
+            (json!({ "enabled": null }), "/enabled", json!(false)),
+            (json!({ "inner": { "seconds": 5 } }), "/inner/seconds", json!(5)),
+            (json!({ "inner": { "pages": ["/"] } }), "/inner/pages", json!(["/"])),
+            (json!({ "inner": { "names": { "tier": null } } }), "/inner/names", json!({ "plan": "pro" })),
+            (json!({ "inner": { "names": {} } }), "/inner/names", json!({})),
         ] {
             let mut expected = stored();
             *expected.pointer_mut(pointer).unwrap() = value;
@@ -142,10 +158,10 @@ mod tests {
     #[test]
     fn unknown_and_missing_fields_are_refused() {
         for (stored, patch, error) in [
-            (None, json!({ "priority": 1 }), "missing field `text`"),
+            (None, json!({ "enabled": true }), "missing field `text`"),
             (Some(stored()), json!({ "text": null }), "missing field `text`"),
             (Some(stored()), json!({ "speaksas": null }), "unknown field `speaksas`"),
-            (Some(stored()), json!({ "when": { "page_s": "5" } }), "when.page_s: invalid type"),
+            (Some(stored()), json!({ "inner": { "seconds": "5" } }), "inner.seconds: invalid type"),
         ] {
             let detail = patched(stored, patch).unwrap_err();
             assert!(detail.contains(error), "{detail}");

@@ -2,6 +2,7 @@
 
 use crate::calls::ask::ask_leader;
 use crate::calls::shards::{done, local_shard, read_as_leader, unreadable};
+use crate::conditions::ConditionView;
 use channels::customer::{self, CustomerSource, Error};
 use chat::RuleContext;
 use cluster::node::ClusterNode;
@@ -54,18 +55,15 @@ fn bot_facts(node: &ClusterNode, site: SiteId) -> Vec<String> {
     #[derive(Deserialize)]
     struct Settings {
         #[serde(default)]
-        when: Vec<Condition>,
-    }
-    #[derive(Deserialize)]
-    struct Condition {
-        fact: String,
+        when: Vec<ConditionView>,
     }
     let stored: Option<Vec<String>> = node.with_meta(|state| {
         let all = state.connectors_of(site, ConnectorKind::Bot);
         all.chain(state.connectors_of(site, ConnectorKind::Experiment)).map(|(_, json)| json.to_owned()).collect()
     });
     let all = stored.iter().flatten().filter_map(|json| serde_json::from_str::<Stored>(json).ok());
-    all.flat_map(|stored| stored.settings.when).map(|when| when.fact).collect()
+    let when: Vec<ConditionView> = all.flat_map(|stored| stored.settings.when).collect();
+    when.iter().flat_map(ConditionView::alternatives).map(|one| one.fact.clone()).collect()
 }
 
 /// Updates a signed-in visitor's copy of their customer's attributes. If that fails, the chat is routed by its session's

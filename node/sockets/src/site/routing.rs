@@ -1,11 +1,11 @@
 //! A site's routing rules, as the API and other nodes see them.
 
+use crate::conditions::{ConditionView, to_conditions, to_views};
 use crate::site::desk::sorted;
 use crate::site::hours::HoursView;
-use crate::triggers::address::normalize_host;
 use node_base::http::problem::Problem;
 use proto::ids::TeamId;
-use proto::model::desk::{Condition, Predicate, Route, SiteRules};
+use proto::model::desk::{Route, SiteRules};
 use proto::model::ownership::OwnershipRules;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -80,21 +80,6 @@ pub struct RouteView {
     pub priority: u8,
 }
 
-/// A condition on a fact about the visitor. Specify exactly one of `is`, `starts_with` and `contains`.
-#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct ConditionView {
-    #[schema(min_length = 1, max_length = 256, example = "page")]
-    pub fact: String,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(max_items = 32)]
-    pub is: Option<Vec<String>>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub starts_with: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub contains: Option<String>,
-}
-
 impl Rules {
     /// The rules of a site that has not set any.
     pub fn unset() -> Rules {
@@ -109,12 +94,8 @@ impl Rules {
     }
 
     pub fn of(rules: SiteRules) -> Rules {
-        let route = |Route { when, team, skills, priority }: Route| RouteView {
-            when: when.into_iter().map(ConditionView::of).collect(),
-            team,
-            skills,
-            priority,
-        };
+        let route =
+            |Route { when, team, skills, priority }: Route| RouteView { when: to_views(when), team, skills, priority };
         Rules {
             routes: rules.routes.into_iter().map(route).collect(),
             sticky_s: u32::try_from(rules.sticky_ms / 1_000).unwrap_or(u32::MAX),
@@ -155,50 +136,13 @@ impl Rules {
     pub fn rules(self) -> Result<SiteRules, Problem> {
         let mut routes = Vec::with_capacity(self.routes.len());
         for RouteView { when, team, skills, priority } in self.routes {
-            let when = when.into_iter().map(ConditionView::condition).collect::<Result<_, _>>()?;
+            let when =
+                to_conditions(&when).ok_or_else(|| Problem::refused("a condition needs exactly one operator"))?;
             routes.push(Route { when, team, skills: sorted(skills), priority });
         }
         let [sticky_ms, requeue_ms] = [self.sticky_s, self.requeue_s].map(|seconds| u64::from(seconds) * 1_000);
         let hours = self.hours.map(HoursView::hours).transpose()?;
         Ok(SiteRules { routes, sticky_ms, requeue_ms, hours })
-    }
-}
-
-impl ConditionView {
-    pub fn of(Condition { fact, test }: Condition) -> ConditionView {
-        let mut view = ConditionView { fact, is: None, starts_with: None, contains: None };
-        match test {
-            Predicate::Is(any) => view.is = Some(any),
-            Predicate::StartsWith(start) => view.starts_with = Some(start),
-            Predicate::Contains(part) => view.contains = Some(part),
-        }
-        view
-    }
-
-    pub fn with_normalized_host(mut self) -> ConditionView {
-        for address in self.is.iter_mut().flatten() {
-            *address = normalize_host(address).into_owned();
-        }
-        if let Some(start) = &mut self.starts_with {
-            // The prefix may end in the middle of a host, as in `https://shop`, so no slash is added.
-            let normalized = normalize_host(start);
-            let normalized =
-                if start.ends_with('/') { &normalized } else { normalized.strip_suffix('/').unwrap_or(&normalized) };
-            *start = normalized.to_owned();
-        }
-        self
-    }
-
-    pub fn condition(self) -> Result<Condition, Problem> {
-        let test = match (self.is, self.starts_with, self.contains) {
-            (Some(any), None, None) => Predicate::Is(sorted(any)),
-            (None, Some(start), None) => Predicate::StartsWith(start),
-            (None, None, Some(part)) => Predicate::Contains(part),
-            _ => {
-                return Err(Problem::refused("a condition requires exactly one of `is`, `starts_with` and `contains`"));
-            }
-        };
-        Ok(Condition { fact: self.fact, test })
     }
 }
 

@@ -4,10 +4,11 @@
 //! Invariant: a page receives only the triggers whose server-side conditions match. All conditions are
 //! checked again before the message is sent.
 
-pub mod address;
+mod earlier;
 mod rule;
 mod speak;
 
+pub use earlier::replacement;
 pub use rule::{Availability, Page, Rule, VisitorData};
 pub use speak::{NotFired, PageTriggers, evaluate_triggers, speak};
 
@@ -101,7 +102,7 @@ async fn fetch(node: &Arc<ClusterNode>, site: SiteId) -> Option<SiteTriggers> {
     let read = |Item { name, text }: Item| serde_json::from_str(&text).ok().map(|rule: Rule| (name, rule));
     let mut rules: Vec<(String, Rule)> = items.into_iter().filter_map(read).filter(|(_, rule)| rule.enabled).collect();
     rules.sort_by(|(name_a, a), (name_b, b)| (Reverse(a.priority), name_a).cmp(&(Reverse(b.priority), name_b)));
-    let needs_staff = rules.iter().any(|(_, rule)| rule.when.online.is_some() || rule.when.open.is_some());
+    let needs_staff = rules.iter().any(|(_, rule)| rule.needs_availability());
     let staff = if needs_staff { load_availability(node, site).await? } else { Availability::default() };
     Some(SiteTriggers { rules, staff })
 }

@@ -91,8 +91,8 @@ async fn waiting(
     if shedding::is_shed(Work::Triggers) {
         return Vec::new();
     }
-    let fitting: Vec<&(String, Rule)> =
-        site_triggers.rules.iter().filter(|(_, rule)| fits(socket, current, site_triggers, rule)).collect();
+    let page = page_of(socket, current, site_triggers);
+    let fitting: Vec<&(String, Rule)> = site_triggers.rules.iter().filter(|(_, rule)| rule.fits(&page, None)).collect();
     // Read the session only if a trigger could be shown.
     if fitting.is_empty() {
         return Vec::new();
@@ -102,13 +102,20 @@ async fn waiting(
     if !may_show_triggers(&view, now_ms) {
         return Vec::new();
     }
-    let waits = fitting.into_iter().filter(|(name, rule)| is_eligible(rule, name, current, &view, now_ms));
+    let visitor = visitor_data(&view);
+    let waits = fitting
+        .into_iter()
+        .filter(|(name, rule)| rule.fits(&page, Some(&visitor)) && !is_suppressed(rule, name, current, &view, now_ms));
     waits.map(|(name, rule)| rule.waits(name)).take(TRIGGERS_WAITING_MAX).collect()
 }
 
-fn fits(socket: &Socket, current: &CurrentVisit, site_triggers: &SiteTriggers, rule: &Rule) -> bool {
+fn page_of<'a>(socket: &'a Socket, current: &'a CurrentVisit, site_triggers: &'a SiteTriggers) -> Page<'a> {
     let country = socket.place.country.as_deref();
-    rule.fits(&Page { visit: &current.visit, country, identified: current.identified }, &site_triggers.staff)
+    Page { visit: &current.visit, country, identified: current.identified, staff: &site_triggers.staff }
+}
+
+fn visitor_data(view: &SessionView) -> VisitorData<'_> {
+    VisitorData { channel: view.channel.channel(), facts: &view.facts, attributes: &view.attributes.visitor }
 }
 
 async fn view_of(node: &Arc<ClusterNode>, session: SessionId) -> Option<SessionView> {
@@ -122,18 +129,14 @@ fn may_show_triggers(view: &SessionView, now_ms: u64) -> bool {
     view.state == SessionState::Closed && !is_blocked && !is_invited
 }
 
-/// Whether the trigger is for this visitor, and may be shown (again) to them.
-fn is_eligible(rule: &Rule, name: &str, current: &CurrentVisit, view: &SessionView, now_ms: u64) -> bool {
-    let language = view.facts.iter().find(|fact| fact.name == "language").map(|fact| fact.value.as_str());
-    let known = VisitorData { language, attributes: &view.attributes.visitor };
+/// Whether the visitor has seen the trigger too recently to see it again.
+fn is_suppressed(rule: &Rule, name: &str, current: &CurrentVisit, view: &SessionView, now_ms: u64) -> bool {
     let visit = current.visit.visits.unwrap_or(0);
-    let is_trigger_suppressed =
-        view.prompts.iter().filter(|prompt| prompt.trigger == name).any(|prompt| match rule.again() {
-            RepeatPolicy::Never => true,
-            RepeatPolicy::NextVisit => prompt.visit >= visit,
-            RepeatPolicy::After { ms } => now_ms.saturating_sub(prompt.at_ms) < ms,
-        });
-    rule.matches_visitor(&known) && !is_trigger_suppressed
+    view.prompts.iter().filter(|prompt| prompt.trigger == name).any(|prompt| match rule.again() {
+        RepeatPolicy::Never => true,
+        RepeatPolicy::NextVisit => prompt.visit >= visit,
+        RepeatPolicy::After { ms } => now_ms.saturating_sub(prompt.at_ms) < ms,
+    })
 }
 
 /// Why a trigger's message was not sent.
@@ -156,11 +159,11 @@ pub async fn speak(socket: &Arc<Socket>, name: &str) -> Result<(), NotFired> {
     let (current, node) = (current_visit(socket).ok_or(NotFired::Early)?, socket.hub.node().ok_or_else(unknown)?);
     let site_triggers = socket.hub.triggers.ensure(&node, current.site).await;
     let found = site_triggers.rules.iter().find(|(known, _)| known == name);
-    let (_, rule) = found.filter(|(_, rule)| fits(socket, &current, &site_triggers, rule)).ok_or(NotFired::NoMatch)?;
+    let page = page_of(socket, &current, &site_triggers);
+    let (_, rule) = found.filter(|(_, rule)| rule.fits(&page, None)).ok_or(NotFired::NoMatch)?;
     let view = view_of(&node, current.session).await.ok_or_else(unknown)?;
-    let language = view.facts.iter().find(|fact| fact.name == "language").map(|fact| fact.value.as_str());
     // The session itself checks whether the message was shown before, because two sockets may ask at the same time.
-    if !rule.matches_visitor(&VisitorData { language, attributes: &view.attributes.visitor }) {
+    if !rule.fits(&page, Some(&visitor_data(&view))) {
         return Err(NotFired::NoMatch);
     }
     let text = render_text(&node, current.site, rule, &view).await.ok_or_else(unknown)?;

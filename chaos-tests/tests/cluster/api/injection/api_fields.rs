@@ -170,7 +170,7 @@ impl Site {
     /// An update keeps the other keys of an object, so the texts that are tried as keys would fill it.
     fn clearing_request(&self, field: &Field, at: &Target) -> Option<Request> {
         let Location::Body(location) = &field.location else { return None };
-        let is_merged = ["actions_set", "appearance_set", "plugins_set", "triggers_set"].contains(&&*field.operation);
+        let is_merged = ["actions_set", "appearance_set", "plugins_set"].contains(&&*field.operation);
         let object = location.strip_suffix("{name}").filter(|object| is_merged && !object.contains('['))?;
         let body = object.rsplit('.').fold(json!({}), |inner, name| json!({ name: inner }));
         Some(Request { body: Some(body), ..self.request(field, at, "")? })

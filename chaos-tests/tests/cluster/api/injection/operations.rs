@@ -2,7 +2,7 @@
 //! restricted.
 //! Invariant: a text field of the document that is in none of these lists fails the test.
 
-use super::action_bodies::{automation_bodies, macro_bodies};
+use super::action_bodies::{automation_bodies, conditions, macro_bodies};
 use super::fields::{Field, Location};
 use serde_json::{Value, json};
 
@@ -419,11 +419,11 @@ fn customer_bodies(operation: &str, at: &Target) -> Vec<Value> {
 /// Bots and knowledge entries are disabled, so that they do not affect the tests of other fields.
 fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
     match operation {
-        "bots_set" => vec![
-            json!({ "on": false, "display_name": "Ada", "when": rules()["routes"][0]["when"], "hours": "open", "team": "t9",
+        "bots_set" => {
+            vec![json!({ "on": false, "display_name": "Ada", "when": conditions(), "hours": "open", "team": "t9",
                 "patterns": [{ "attribute": "serial", "regex": "SN[0-9]+" }], "llm": "main", "instructions": "Be brief.", "plugins": ["main"],
-                "menu": ["Hours"], "texts": [{ "language": "en", "name": "greeting", "text": "Hi" }], "phrases": [{ "class": "yes", "text": "aye" }] }),
-        ],
+                "menu": ["Hours"], "texts": [{ "language": "en", "name": "greeting", "text": "Hi" }], "phrases": [{ "class": "yes", "text": "aye" }] })]
+        }
         "bots_set_mode" => vec![json!({ "llm_decides": false })],
         "bots_test" | "conversations_suggest" => vec![json!({ "text": "hello" })],
         "channels_set" => vec![
@@ -474,7 +474,7 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
         ],
         "plugins_replay" => vec![json!({ "letter": "g1-1" })],
         "experiments_set" => {
-            vec![json!({ "on": false, "when": rules()["routes"][0]["when"], "goal": "sale", "variants": [
+            vec![json!({ "on": false, "when": conditions(), "goal": "sale", "variants": [
             { "name": "old", "percent": 100, "bot": "custom", "team": "t9", "greeting": { "en": "Hello" } },
             { "name": "new", "percent": 0 }] })]
         }
@@ -498,19 +498,10 @@ pub fn file(operation: &str) -> Option<Vec<u8>> {
 
 /// Returns routing rules that never match and opening hours that are always open, so other tests are unaffected.
 fn rules() -> Value {
-    let never = |test: Value| {
-        let mut condition = json!({ "fact": "what nobody says" });
-        condition
-            .as_object_mut()
-            .expect("the condition is an object")
-            .extend(test.as_object().cloned().unwrap_or_default());
-        condition
-    };
-    let when = [never(json!({ "is": ["x"] })), never(json!({ "starts_with": "x" })), never(json!({ "contains": "x" }))];
     let always = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
         .map(|day| json!({ "day": day, "from": "00:00", "to": "24:00" }));
     let day = json!({ "date": "2099-01-01", "open": [{ "from": "10:00", "to": "14:00" }] });
-    json!({ "routes": [{ "when": when, "team": "t9", "skills": ["shoes"] }],
+    json!({ "routes": [{ "when": conditions(), "team": "t9", "skills": ["shoes"] }],
         "hours": { "zone": "UTC", "week": always, "days": [day] } })
 }
 
@@ -523,8 +514,7 @@ fn appearance() -> Value {
 
 fn trigger() -> Value {
     json!({ "text": "may I help?", "speaks_as": "Ada", "team": "t9", "again": "visit", "enabled": false,
-        "when": { "page": ["https://shop.example/*"], "referrer": ["*"], "campaign": { "utm_source": "mail" },
-            "language": ["de"], "country": ["NZ"], "attributes": { "plan": "pro" } } })
+        "when": conditions() })
 }
 
 fn ticket_body(operation: &str) -> Value {

@@ -1,0 +1,154 @@
+//! Compares one value of a fact with the texts of a condition.
+//! Invariant: a value that matches as it is written always matches.
+
+use super::folding::{is_space, lowercase, wording};
+use crate::host_names::{PUNYCODE, with_unicode_names};
+use crate::percent;
+use std::borrow::Cow;
+
+/// A value of a fact. Its kind decides which differences a comparison ignores.
+#[derive(Debug, Clone, Copy)]
+pub enum Value<'a> {
+    /// Case, accents, punctuation styles and spacing are ignored.
+    Text(&'a str),
+    /// A text that is already reduced to its wording, so that many conditions can test a long message.
+    Wording(&'a str),
+    /// Like a text, and its encoding is ignored too: browsers send `%E9%9E%8B` and `xn--` for `鞋` and `müller`.
+    Url(&'a str),
+    /// Only case is ignored, because an email address that only looks the same belongs to someone else.
+    Address(&'a str),
+}
+
+/// How much of a value a text must cover.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Comparison {
+    Whole,
+    Start,
+    Part,
+    /// The whole value, where `*` stands for any text.
+    Pattern,
+}
+
+impl<'a> Value<'a> {
+    /// Recognizes the kind of a value that a page or an agent has set.
+    pub fn of(text: &'a str) -> Value<'a> {
+        match () {
+            () if is_url(text) => Value::Url(text),
+            () if text.contains('@') && !text.trim_matches(is_space).contains(is_space) => Value::Address(text),
+            () => Value::Text(text),
+        }
+    }
+
+    pub(super) fn text(self) -> &'a str {
+        let (Value::Text(text) | Value::Wording(text) | Value::Url(text) | Value::Address(text)) = self;
+        text
+    }
+
+    /// Whether one of the wanted texts matches.
+    pub(super) fn meets(self, comparison: Comparison, wanted: &[String]) -> bool {
+        let text = self.text();
+        let as_written = || wanted.iter().any(|one| comparison.test(text, one));
+        let as_reduced = |value: &str, reduce: fn(&str) -> Cow<'_, str>| {
+            wanted.iter().any(|one| comparison.test_reduced(value, &reduce(one)))
+        };
+        match self {
+            Value::Wording(_) => as_reduced(text, wording),
+            Value::Text(_) => as_written() || as_reduced(&wording(text), wording),
+            Value::Address(_) => as_written() || as_reduced(&lowercase(text.trim_matches(is_space)), address_part),
+            Value::Url(_) if comparison == Comparison::Pattern => url_meets_pattern(text, wanted),
+            Value::Url(_) => {
+                as_written()
+                    || as_reduced(&wording(text), wording)
+                    || wanted.iter().any(|one| meets_decoded(comparison, text, one))
+                    || wanted
+                        .iter()
+                        .filter(|one| is_encoded(text) || is_encoded(one))
+                        .any(|one| comparison.test_reduced(&wording(&readable(text)), &wording(&readable(one))))
+            }
+        }
+    }
+}
+
+impl Comparison {
+    fn test(self, value: &str, wanted: &str) -> bool {
+        match self {
+            Comparison::Whole => value == wanted,
+            Comparison::Start => value.starts_with(wanted),
+            Comparison::Part => value.contains(wanted),
+            Comparison::Pattern => matches_pattern(value, wanted),
+        }
+    }
+
+    /// Ignores spaces at the ends. A part of which nothing is left matches no value, instead of every one.
+    fn test_reduced(self, value: &str, wanted: &str) -> bool {
+        match self {
+            Comparison::Whole | Comparison::Pattern => {
+                self.test(value.trim_matches(is_space), wanted.trim_matches(is_space))
+            }
+            Comparison::Start => {
+                let start = wanted.trim_start_matches(is_space);
+                !start.is_empty() && self.test(value.trim_start_matches(is_space), start)
+            }
+            Comparison::Part => !wanted.is_empty() && self.test(value, wanted),
+        }
+    }
+}
+
+fn address_part(text: &str) -> Cow<'_, str> {
+    Cow::Owned(lowercase(text))
+}
+
+pub(super) fn is_url(text: &str) -> bool {
+    text.starts_with('/') || text.contains("://")
+}
+
+fn is_encoded(text: &str) -> bool {
+    text.contains('%') || text.contains(PUNYCODE)
+}
+
+fn readable(url: &str) -> String {
+    percent::text(&with_unicode_names(url)).into_owned()
+}
+
+/// Compares the bytes of a URL, which need not be UTF-8. It is false if neither side is encoded.
+pub(super) fn meets_decoded(comparison: Comparison, url: &str, wanted: &str) -> bool {
+    if !is_encoded(url) && !is_encoded(wanted) {
+        return false;
+    }
+    let [url, wanted] = [url, wanted].map(|text| percent::decoded(&with_unicode_names(text)));
+    match comparison {
+        Comparison::Whole => url == wanted,
+        Comparison::Start => url.starts_with(&wanted),
+        Comparison::Part => !wanted.is_empty() && url.windows(wanted.len()).any(|part| part == wanted),
+        Comparison::Pattern => false,
+    }
+}
+
+/// Whether a URL matches a pattern: in full, without its fragment, or without its query too. A trailing slash is
+/// optional.
+fn url_meets_pattern(url: &str, patterns: &[String]) -> bool {
+    // The URL is cut before it is decoded, because its path can contain an encoded `?`.
+    let before = |marks: &[char]| readable(url.split(marks).next().unwrap_or_default());
+    let page = before(&['?', '#']);
+    let toggled_slash = page.strip_suffix('/').map_or_else(|| format!("{page}/"), str::to_owned);
+    let forms = [readable(url), before(&['#']), page];
+    patterns.iter().map(|pattern| readable(pattern)).any(|pattern| {
+        let is_match = |form: &String| {
+            matches_pattern(form, &pattern) || Comparison::Pattern.test_reduced(&wording(form), &wording(&pattern))
+        };
+        // `/shoes/*` means the pages below `/shoes`, so the added slash does not count for it.
+        forms.iter().any(is_match) || (!pattern.ends_with('*') && !url.is_empty() && is_match(&toggled_slash))
+    })
+}
+
+fn matches_pattern(text: &str, pattern: &str) -> bool {
+    let Some((first, rest)) = pattern.split_once('*') else { return text == pattern };
+    let Some(mut text) = text.strip_prefix(first) else { return false };
+    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
+    // Taking the earliest match for each part leaves the most text for the next.
+    for part in middle.split('*') {
+        let Some(at) = text.find(part) else { return false };
+        text = &text[at + part.len()..];
+    }
+    text.ends_with(last)
+}
