@@ -169,7 +169,8 @@ handlers! {
         let page = read(node, move |node| inbox::local_list(node, &request)).await?;
         with_earlier_messages(node, page, |page| {
             let lines = page.lines.iter_mut().map(|(_, line)| line);
-            lines.filter(|line| !page.earlier.contains(&line.session)).collect()
+            let earlier: Vec<_> = page.earlier.iter().map(|one| (one.session, one.conversation)).collect();
+            lines.filter(|line| !earlier.contains(&(line.session, line.conversation))).collect()
         }).await
     },
     CountsRequest => |request| {

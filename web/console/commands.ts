@@ -138,8 +138,8 @@ export const COMMANDS: readonly Command[] = [
     icon: check,
     key: 'x',
     group: 'list',
-    can: ({ selection, lists, state }) =>
-      selection.isAvailable && lists.state.entries.some(({ session }) => session === state.activeSession),
+    can: ({ selection, lists, activeKey }) =>
+      selection.isAvailable && lists.state.entries.some(({ session, row }) => session === activeKey && !row?.earlier),
     run: ({ selection, state }) => selection.toggle(state.activeSession ?? ''),
   },
   {

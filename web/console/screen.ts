@@ -11,7 +11,7 @@ import type { AssistTask } from './conversation/assist-tasks.ts'
 import type { Desk, Recipient } from './desk/desk.ts'
 import { hasContent, type Mode } from './desk/drafts.ts'
 import { hasRecipient } from './desk/envelope.ts'
-import { type ListEntry, type ListState, type Lists, seqOf } from './desk/lists.ts'
+import { entryKey, type ListEntry, type ListState, type Lists, seqOf } from './desk/lists.ts'
 import {
   hasOwnership,
   isAbsent,
@@ -204,6 +204,16 @@ export class Screen extends Observable<ScreenState> {
     return { destination: this.lists.state.view, session: activeSession, seq: target?.seq ?? null }
   }
 
+  /** The key of the open conversation's row: the one that opens at the target, or else the session's newest. */
+  get activeKey(): string | null {
+    const { activeSession, target } = this.#state
+    const { entries, resolved } = this.lists.state
+    const own = [...entries, ...resolved].filter(({ session }) => session === activeSession)
+    const entry =
+      own.find(each => target && seqOf(each) === target.seq) ?? own.find(({ row }) => !row?.earlier) ?? own[0]
+    return entry ? entryKey(entry) : activeSession
+  }
+
   navigate({ destination, session, seq }: Route): void {
     if (isPage(destination)) this.openPage(destination, session)
     else {
@@ -279,13 +289,13 @@ export class Screen extends Observable<ScreenState> {
   /** Opens the next or previous conversation of the list, or the first if none is open. */
   moveSelection(by: 1 | -1, withFocus = false): void {
     if (this.place.isLoading) return
-    const { activeSession } = this.#state
+    const { activeKey } = this
     const { entries, resolved } = this.lists.state
     const rows = [...entries, ...resolved]
     if (by < 0) rows.reverse()
-    const at = rows.findIndex(({ session }) => session === activeSession)
+    const at = rows.findIndex(entry => entryKey(entry) === activeKey)
     // A conversation can have several rows among the mentions.
-    const next = at < 0 ? (entries[0] ?? resolved[0]) : rows.slice(at).find(({ session }) => session !== activeSession)
+    const next = at < 0 ? (entries[0] ?? resolved[0]) : rows.slice(at).find(entry => entryKey(entry) !== activeKey)
     if (next && withFocus) this.selectAndFocus(next.session, seqOf(next))
     else if (next) this.select(next.session, seqOf(next))
   }
@@ -333,10 +343,10 @@ export class Screen extends Observable<ScreenState> {
 
   /** Moves to the next or previous conversation, and checks both. */
   extendSelection(by: 1 | -1): void {
-    const { activeSession } = this.#state
+    const start = this.activeKey
     this.moveSelection(by)
-    const next = this.#state.activeSession
-    if (next && this.selection.isAvailable) this.selection.extendTo(next, activeSession, this.lists.state.entries)
+    const next = this.activeKey
+    if (next && this.selection.isAvailable) this.selection.extendTo(next, start, this.lists.state.entries)
   }
 
   // --- The open conversation
@@ -522,7 +532,7 @@ export class Screen extends Observable<ScreenState> {
     const isTeammates = ({ row }: ListEntry) =>
       (row?.state === 'open' || row?.state === 'snoozed') && row.agent !== this.desk.state.me.agent
     const candidates = this.#entriesAround(session).filter(
-      entry => entry.session === session || !(skipped.has(entry.session) || isIdleSide(entry)),
+      entry => !entry.row?.earlier && (entry.session === session || !(skipped.has(entry.session) || isIdleSide(entry))),
     )
     // A teammate's conversation opens only if the list has no other.
     const preferred = candidates.filter(entry => entry.session === session || !isTeammates(entry))

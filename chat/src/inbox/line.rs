@@ -1,7 +1,7 @@
 //! Builds the summary that a list shows for a conversation: the visitor, the last message, and what is pending. It does
 //! not read the archive, so archived messages are not shown.
 
-use super::InboxFilter;
+use super::{InboxFilter, InboxPosition};
 use crate::apply::{Shard, Work};
 use crate::limits::{INBOX_LINE_EVENTS, INBOX_LINE_EVENTS_MAX, INBOX_TEXT_CHARS, INBOX_UNREAD_MAX};
 use crate::outcome::ApplyError;
@@ -36,13 +36,12 @@ pub struct ListDetails {
     pub received_ms: Option<u64>,
 }
 
-/// The conversation that a list shows for a session.
+/// A row of a list that also has the earlier conversations of a session.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ListedConversation {
-    /// The one that [`Shard::inbox_summary`] describes.
-    Last,
-    Earlier(Box<InboxLine>),
-    Omitted,
+pub struct ListedConversation {
+    pub line: InboxLine,
+    /// The seq of the conversation's last event.
+    pub last_seq: u64,
 }
 
 /// The messages from before a sign-in that a summary lacks. They stay in the anonymous session, usually on another
@@ -96,60 +95,65 @@ impl Shard {
         Ok(self.with_session(rows, id, details)?.transpose()?.unwrap_or_default())
     }
 
-    /// Selects the session's newest conversation that matches the filter, whose search terms are ignored. With
-    /// `only_resolved`, a closed one must count as resolved in reports: not spam, a merged ticket or a side conversation.
+    /// Describes the conversation at a position that the filter has selected, or returns `None` if the list omits it.
+    /// A filter that names the closed state lists what reports count as resolved: no spam, merged tickets or side
+    /// conversations.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn listed_conversation(
         &self,
         rows: &dyn Rows,
-        id: SessionId,
+        position: InboxPosition,
         filter: &InboxFilter,
-        only_resolved: bool,
-    ) -> Result<ListedConversation, ApplyError> {
-        let filter = filter.without_terms();
-        let read_last = |session: &Session| {
-            let entry = session.entry_of(session.inbox_row()?);
-            let is_discarded = entry.row.standing == Standing::Closed
-                && (session.has_status(SPAM) || session.is_side() || session.merge_target().is_some());
-            let matches = filter.matches(&entry) && !(only_resolved && is_discarded);
-            Some((session.conversations, matches, session.rating.map(|rating| rating.conversation)))
-        };
-        let Some((last, matches, rated)) = self.with_session(rows, id, read_last)?.flatten() else {
-            return Ok(ListedConversation::Omitted);
-        };
-        // The last conversation's row has the session's last rating, even if that is an earlier conversation's.
-        let rated_earlier = rated.filter(|rated| filter.rating.is_some() && *rated < last);
-        let needs_past = last > 1 && (!matches || rated_earlier.is_some());
-        let past = if needs_past { self.past_conversations_of(rows, id)? } else { BTreeMap::new() };
-        // A conversation has no summary if it has expired, or was followed by another one before version 7.
-        if matches && rated_earlier.is_none_or(|rated| !past.contains_key(&rated)) {
-            return Ok(ListedConversation::Last);
+    ) -> Result<Option<ListedConversation>, ApplyError> {
+        let id = position.session;
+        let only_resolved = filter.standings.contains(&Standing::Closed);
+        if let Some(conversation) = position.earlier {
+            let past = self.past_conversation(rows, id, conversation)?.filter(|past| !(only_resolved && past.is_spam));
+            return past.map_or(Ok(None), |past| self.earlier_conversation(rows, &past));
         }
-        let newest = past.values().rfind(|past| filter.matches(&past.entry) && !(only_resolved && past.is_spam));
-        newest.map_or(Ok(ListedConversation::Omitted), |past| self.earlier_conversation(rows, past))
+        let describe = |session: &Session| -> Result<Option<ListedConversation>, ApplyError> {
+            let Some(mut row) = session.listed_row() else { return Ok(None) };
+            // A session keeps its last rating, which belongs to an earlier conversation's row if the list has one. A
+            // search for a visitor has none, because only sessions have the visitor's details.
+            let rated = session.rating.map(|rating| rating.conversation);
+            if let Some(rated) = rated.filter(|rated| *rated < session.conversations)
+                && filter.search_terms.is_empty()
+                && self.past_conversation(rows, id, rated)?.is_some()
+            {
+                row.score = 0;
+            }
+            let is_discarded = row.standing == Standing::Closed
+                && (session.has_status(SPAM) || session.is_side() || session.merge_target().is_some());
+            let entry = session.entry_of(row);
+            if !filter.matches(&entry) || (only_resolved && is_discarded) {
+                return Ok(None);
+            }
+            let line = line(&self.work, rows, id, session, entry.row)?;
+            Ok(Some(ListedConversation { line, last_seq: session.log.head() }))
+        };
+        self.with_session(rows, id, describe)?.unwrap_or(Ok(None))
     }
 
     fn earlier_conversation(
         &self,
         rows: &dyn Rows,
         past: &PastConversationRow,
-    ) -> Result<ListedConversation, ApplyError> {
+    ) -> Result<Option<ListedConversation>, ApplyError> {
         let describe = |session: &Session| -> Result<ListedConversation, ApplyError> {
             let last = LastMessage::up_to(rows, past.session, session, past.last_seq, false)?;
-            let score = Some(past.entry.row.score).filter(|score| *score > 0);
-            Ok(ListedConversation::Earlier(Box::new(InboxLine {
+            let line = InboxLine {
                 conversation: past.conversation,
-                score,
                 comment: session.comment_of(rows, past)?.filter(|comment| !comment.is_empty()),
                 unread: 0,
                 snoozed_until_ms: None,
                 sla: None,
                 left_ms: None,
                 ..line_with(&self.work, past.session, session, past.entry.row.clone(), last)
-            })))
+            };
+            Ok(ListedConversation { line, last_seq: past.last_seq })
         };
-        self.with_session(rows, past.session, describe)?.unwrap_or(Ok(ListedConversation::Omitted))
+        self.with_session(rows, past.session, describe)?.transpose()
     }
 
     /// Returns a conversation's summary for lists, or `None` if the session is not in any list.
@@ -244,7 +248,7 @@ fn line_with(work: &Work, id: SessionId, session: &Session, row: InboxRow, last:
         at_ms: row.last_ms,
         waits_since_ms: (row.waiting_since_ms > 0).then_some(row.waiting_since_ms),
         unread,
-        score: session.rating.map(|rating| rating.score),
+        score: (row.score > 0).then_some(row.score),
         comment: last.comment,
         snoozed_until_ms: session.open.and_then(|open| open.snoozed).map(|snoozed| snoozed.until_ms),
         sla: session.open.and_then(|_| session.sla_clock(work)),

@@ -75,9 +75,16 @@ pub struct InboxPosition {
     /// Milliseconds since 1970. The bits are inverted when the newest sorts first.
     pub ms: u64,
     pub session: SessionId,
+    /// The number of an earlier conversation of the session, or `None` for its last one.
+    pub earlier: Option<u64>,
 }
 
 impl InboxPosition {
+    /// The position of a session's last conversation.
+    pub fn new(group: u8, ms: u64, session: SessionId) -> InboxPosition {
+        InboxPosition { group, ms, session, earlier: None }
+    }
+
     /// Whether this is a contact that `CustomerChange::ListLast` has moved to the end.
     pub fn is_listed_last(self) -> bool {
         self.ms == u64::MAX
@@ -199,7 +206,7 @@ impl InboxOrder {
     /// The position of an open conversation whose next reply may have deadlines.
     fn position_with(self, clock: Option<SlaClock>, session: SessionId, row: &InboxRow) -> InboxPosition {
         match clock.filter(|_| self == InboxOrder::Due) {
-            Some(clock) => InboxPosition { group: 0, ms: clock.due_ms, session },
+            Some(clock) => InboxPosition::new(0, clock.due_ms, session),
             None => self.position(session, row),
         }
     }
@@ -207,9 +214,9 @@ impl InboxOrder {
     /// The position of a conversation without a due time.
     fn position(self, session: SessionId, row: &InboxRow) -> InboxPosition {
         if self != InboxOrder::Activity && row.waiting_since_ms > 0 {
-            return InboxPosition { group: self.last_group() - 1, ms: row.waiting_since_ms, session };
+            return InboxPosition::new(self.last_group() - 1, row.waiting_since_ms, session);
         }
-        InboxPosition { group: self.last_group(), ms: !row.last_ms, session }
+        InboxPosition::new(self.last_group(), !row.last_ms, session)
     }
 }
 

@@ -254,7 +254,7 @@ impl DrilldownReader<'_> {
             let is_in_page = after.is_none_or(|after| *key > after) && stopped.is_none_or(|stopped| *key <= stopped);
             *count > 0 && is_in_page && (filter.from_ms..filter.to_ms).contains(&key.1.0)
         });
-        let position = |(_, Reverse(at_ms), session): DrilldownKey| InboxPosition { group: 0, ms: !at_ms, session };
+        let position = |(_, Reverse(at_ms), session): DrilldownKey| InboxPosition::new(0, !at_ms, session);
         let counts: Vec<_> = found.iter().take(limit).map(|(key, count)| (position(*key), *count)).collect();
         let next = if found.len() > limit { counts.last().map(|(last, _)| *last) } else { stopped.map(position) };
         Ok(DrilldownPage { counts, next })

@@ -6,7 +6,7 @@ use crate::automation::{Rule, RuleSite};
 use crate::inbox::entry::InboxEntry;
 use crate::state::keys;
 use crate::state::rows::InboxRow;
-use crate::{InboxFilter, ListedConversation, NumberKey, PastConversationRow, Reply, RowKind};
+use crate::{InboxFilter, InboxOrder, ListedConversation, NumberKey, PastConversationRow, Reply, RowKind};
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{Command, Party};
 use proto::model::action::Act;
@@ -220,26 +220,38 @@ fn earlier_conversation_stays_marked_as_spam() {
     assert_eq!(marks, [(2, false), (1, true)]);
 }
 
+/// Reads a list as a node does, from the index and the summaries, with one conversation on each page.
+fn listed(world: &World, filter: &InboxFilter) -> Vec<ListedConversation> {
+    let order = InboxOrder::Activity;
+    let mut found = Vec::new();
+    let mut after = None;
+    loop {
+        let last = world.shard.inbox_reader(SITE).page(&world.rows, filter, order, after, 1).unwrap();
+        let past = world.shard.past_conversation_reader(SITE).inbox_page(&world.rows, filter, order, after, 1).unwrap();
+        after = last.positions.into_iter().chain(past.positions).min();
+        let Some(position) = after else { return found };
+        found.extend(world.shard.listed_conversation(&world.rows, position, filter).unwrap());
+    }
+}
+
 #[test]
-fn lists_show_the_newest_conversation_that_matches() {
+fn lists_show_each_conversation_that_matches() {
     let resolved = InboxFilter { standings: vec![Standing::Closed], ..InboxFilter::all(SITE) };
     let rated = InboxFilter { rating: Some((1, 5)), ..InboxFilter::all(SITE) };
-    let listed = |world: &World, filter: &InboxFilter| {
-        world.shard.listed_conversation(&world.rows, session(1), filter, filter.rating.is_none()).unwrap()
-    };
-    let earlier = |world: &World, filter: &InboxFilter| match listed(world, filter) {
-        ListedConversation::Earlier(line) => line,
-        other => panic!("{other:?}"),
+    let scores = |world: &World, filter: &InboxFilter| -> Vec<(u64, Option<u8>)> {
+        listed(world, filter).iter().map(|one| (one.line.conversation, one.line.score)).collect()
     };
     let mut world = site(7);
     chat_on_day(&mut world, 1);
-    assert_eq!(listed(&world, &resolved), ListedConversation::Last);
-    assert_eq!(listed(&world, &rated), ListedConversation::Last);
+    assert_eq!(scores(&world, &resolved), [(1, Some(1))]);
+    assert_eq!(scores(&world, &rated), [(1, Some(1))]);
+    let first = listed(&world, &resolved);
 
     world.at(2 * DAY_MS, say(1, Party::Visitor, 2, "one more thing"));
-    assert_eq!(earlier(&world, &resolved).conversation, 1);
+    assert_eq!(scores(&world, &resolved), [(1, Some(1))]);
     world.at(2 * DAY_MS, close(1, Party::Visitor));
-    assert_eq!(listed(&world, &resolved), ListedConversation::Last);
+    assert_eq!(scores(&world, &resolved), [(2, None), (1, Some(1))]);
+    assert_eq!(scores(&world, &rated), [(1, Some(1))]);
 
     for n in [3, 4] {
         world.at(n * DAY_MS, say(1, Party::Visitor, n, "cheap watches"));
@@ -247,17 +259,33 @@ fn lists_show_the_newest_conversation_that_matches() {
         let spam = Command::Ticket { session: session(1), site: SITE, by: Party::System, open: Some(n), change };
         assert_eq!(world.at(n * DAY_MS, spam), Reply::Done);
 
-        let line = earlier(&world, &resolved);
-        assert_eq!((line.conversation, line.text.as_str(), line.at_ms), (2, "one more thing", 2 * DAY_MS));
-        assert_eq!((line.score, line.comment.as_deref()), (None, None));
-        let line = earlier(&world, &rated);
-        assert_eq!((line.conversation, line.text.as_str(), line.agent), (1, "good day", Some(AgentId(ANN))));
-        assert_eq!((line.score, line.comment.as_deref()), (Some(1), Some("comment 1")));
+        assert_eq!(scores(&world, &resolved), [(2, None), (1, Some(1))]);
+        let line = listed(&world, &resolved).remove(0).line;
+        assert_eq!((line.text.as_str(), line.at_ms, line.comment), ("one more thing", 2 * DAY_MS, None));
+        assert_eq!(scores(&world, &rated), [(1, Some(1))]);
+        let ListedConversation { line, last_seq } = listed(&world, &rated).remove(0);
+        assert_eq!((line.text.as_str(), line.agent, last_seq), ("good day", Some(AgentId(ANN)), first[0].last_seq));
+        assert_eq!(line.comment.as_deref(), Some("comment 1"));
 
         let labelled = InboxFilter { label: Some("day 1".into()), ..resolved.clone() };
-        assert_eq!(earlier(&world, &labelled).conversation, 1);
+        assert_eq!(scores(&world, &labelled), [(1, Some(1))]);
         let today = InboxFilter { from_ms: Some(n * DAY_MS), ..resolved.clone() };
-        assert_eq!(listed(&world, &today), ListedConversation::Omitted);
+        assert!(listed(&world, &today).is_empty());
+        world.checkpoint_and_evict();
+    }
+}
+
+#[test]
+fn pages_separate_conversations_that_ended_in_the_same_millisecond() {
+    let resolved = InboxFilter { standings: vec![Standing::Closed], ..InboxFilter::all(SITE) };
+    let mut world = site(7);
+    for n in 1..=3 {
+        world.at(DAY_MS, say(1, Party::Visitor, n, "hello"));
+        world.at(DAY_MS, close(1, Party::Visitor));
+    }
+    for _ in 0..2 {
+        let numbers: Vec<u64> = listed(&world, &resolved).iter().map(|one| one.line.conversation).collect();
+        assert_eq!(numbers, [3, 1, 2]);
         world.checkpoint_and_evict();
     }
 }

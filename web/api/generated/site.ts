@@ -974,6 +974,8 @@ export interface components {
             readonly teams: readonly components["schemas"]["TeamDryRunView"][];
         };
         readonly EarlierLine: {
+            readonly conversation: number;
+            readonly last_seq: number;
             readonly number?: number | null;
             readonly session: string;
         };

@@ -1,5 +1,5 @@
 // Applies one action to many conversations, with the writes that it takes for a single one.
-// Invariant: a conversation is changed only if it still matches the view in which it was selected.
+// Invariant: a conversation is changed only if it is still its session's last, and matches the view of its selection.
 
 import { isTemporary } from '../../api/site-api.ts'
 import type { LineView } from '../../protocol/agent-frames.ts'
@@ -8,11 +8,13 @@ import { Observable } from '../../protocol/observable.ts'
 import { randomId } from '../../protocol/outbox.ts'
 import type { Desk, Recipient } from '../desk/desk.ts'
 import { rowFromView } from '../desk/inbox-row.ts'
+import { entryKey } from '../desk/lists.ts'
 import { isClaimable } from '../desk/ownership.ts'
 import { readHead } from '../desk/read-head.ts'
 import { type Filters, matchesFilters } from '../desk/views.ts'
 import { canChange, isSupervisor } from '../permissions.ts'
 import type { Screen } from '../screen.ts'
+import type { Check } from './selection.ts'
 
 /** Browsers allow six connections per host, so this leaves two for the agent's other work. */
 export const CONCURRENCY = 4
@@ -54,7 +56,7 @@ export const isRetryable = ({ reason }: Failure) => reason === 'network'
 /** The checked conversations, without those whose rows show that the agent cannot apply this action to them. */
 export function eligibleFor(screen: Screen, kind: BulkAction['kind']): string[] {
   const { me, site } = screen.desk.state
-  const rows = new Map(screen.lists.state.entries.map(({ session, row }) => [session, row]))
+  const rows = new Map(screen.lists.state.entries.map(entry => [entryKey(entry), entry.row]))
   return [...screen.selection.state.sessions].filter(session => {
     const row = rows.get(session)
     if (!row || kind === 'label') return true
@@ -65,9 +67,9 @@ export function eligibleFor(screen: Screen, kind: BulkAction['kind']): string[] 
 
 /** Applies the action to the eligible conversations. */
 export function runBulk(screen: Screen, action: BulkAction): void {
-  const { filters, checkedAt } = screen.selection
+  const { filters, checks } = screen.selection
   screen.open(null)
-  void runnerOf(screen).run(action, eligibleFor(screen, action.kind), filters, checkedAt)
+  void runnerOf(screen).run(action, eligibleFor(screen, action.kind), filters, checks)
   // Labeling leaves the conversations in the list, and is often followed by another action.
   if (action.kind !== 'label') screen.selection.clear()
 }
@@ -90,7 +92,7 @@ export class BulkRunner extends Observable<{ job: BulkJob | null }> {
   #state: { job: BulkJob | null } = { job: null }
   /** After one worker is rate limited, all workers wait until this time. */
   #pausedUntil = 0
-  #checkedAt: ReadonlyMap<string, number> = new Map()
+  #checks: ReadonlyMap<string, Check> = new Map()
 
   constructor(desk: Desk) {
     super()
@@ -109,10 +111,10 @@ export class BulkRunner extends Observable<{ job: BulkJob | null }> {
     action: BulkAction,
     sessions: readonly string[],
     filters: Filters | null,
-    checkedAt: ReadonlyMap<string, number>,
+    checks: ReadonlyMap<string, Check>,
   ): Promise<void> {
     if (this.isBusy) return
-    this.#checkedAt = checkedAt
+    this.#checks = checks
     this.#set({ action, filters, status: 'running', total: sessions.length, succeeded: 0, failures: [] })
     for (let at = 0; at < sessions.length && this.#isRunning; at += BATCH) {
       await this.#runBatch(action, sessions.slice(at, at + BATCH), filters)
@@ -129,7 +131,7 @@ export class BulkRunner extends Observable<{ job: BulkJob | null }> {
     const { job } = this.#state
     if (!job) return
     const sessions = job.failures.filter(isRetryable).map(({ session }) => session)
-    void this.run(job.action, sessions, job.filters, this.#checkedAt)
+    void this.run(job.action, sessions, job.filters, this.#checks)
   }
 
   dismiss(): void {
@@ -159,8 +161,10 @@ export class BulkRunner extends Observable<{ job: BulkJob | null }> {
   async #apply(action: BulkAction, line: LineView, filters: Filters | null) {
     const { session } = line
     const row = rowFromView(line)
+    const check = this.#checks.get(session)
+    const hasReturned = (line.conversation ?? 0) > (check?.conversation ?? Infinity)
     const writes =
-      filters && !matchesFilters(filters, row, Date.now() + this.#desk.api.skewMs)
+      hasReturned || (filters && !matchesFilters(filters, row, Date.now() + this.#desk.api.skewMs))
         ? 'changed'
         : this.#writesFor(action, line)
     if (typeof writes === 'string') return this.#fail({ session, name: row.name, reason: writes })
@@ -169,8 +173,7 @@ export class BulkRunner extends Observable<{ job: BulkJob | null }> {
       if (this.#desk.rowOf(session)) await this.#desk.conversation(session).whenSent()
       let guard = {}
       if (action.kind === 'resolve') {
-        const checkedAt = this.#checkedAt.get(session) ?? 0
-        const { read, hasNewMessage } = await this.#retry(() => readHead(this.#desk.api, session, checkedAt))
+        const { read, hasNewMessage } = await this.#retry(() => readHead(this.#desk.api, session, check?.at ?? 0))
         if (hasNewMessage) return this.#fail({ session, name: row.name, reason: 'new_message' })
         guard = { read }
       }

@@ -1,9 +1,12 @@
 // The conversations that are checked for a bulk action.
 // Invariant: they belong to the current view, and a conversation that arrives later is never added.
+// Actions apply to a session's last conversation, so an earlier one cannot be checked.
 import type { InboxPage } from '../../api/types.ts'
 import { Observable } from '../../protocol/observable.ts'
 import type { Desk } from '../desk/desk.ts'
-import type { Lists } from '../desk/lists.ts'
+import { rowsOf } from '../desk/inbox.ts'
+import { conversationOf, type InboxRow } from '../desk/inbox-row.ts'
+import { entryKey, type ListEntry, type Lists } from '../desk/lists.ts'
 import { isTicket } from '../desk/ownership.ts'
 import { type Filters, filtersOf, isSearch, queryOf } from '../desk/views.ts'
 
@@ -16,14 +19,20 @@ export interface SelectionState {
   all: 'loading' | 'selected' | 'failed' | null
 }
 
+/** When a session was checked, by the server's clock, and which of its conversations its row showed. */
+export interface Check {
+  at: number
+  conversation: number | null
+}
+
 export class Selection extends Observable<SelectionState> {
   #desk: Desk
   #lists: Lists
   #state: SelectionState = { sessions: new Set(), all: null }
   #anchor: string | null = null
-  /** The tickets that "Select all" has found in pages which the list has not loaded. */
-  #tickets = new Set<string>()
-  #checkedAt: ReadonlyMap<string, number> = new Map()
+  /** The rows that "Select all" has found, also in pages which the list has not loaded. */
+  #found = new Map<string, InboxRow>()
+  #checks: ReadonlyMap<string, Check> = new Map()
 
   constructor(desk: Desk, lists: Lists) {
     super()
@@ -46,13 +55,16 @@ export class Selection extends Observable<SelectionState> {
     return this.#anchor
   }
 
-  /** When each conversation was checked, by the server's clock. */
-  get checkedAt(): ReadonlyMap<string, number> {
-    return this.#checkedAt
+  get checks(): ReadonlyMap<string, Check> {
+    return this.#checks
   }
 
   get areTickets(): boolean {
-    return [...this.#state.sessions].every(session => this.#tickets.has(session) || isTicket(this.#lists.row(session)))
+    return [...this.#state.sessions].every(session => isTicket(this.#rowOf(session)))
+  }
+
+  #rowOf(session: string) {
+    return this.#lists.row(session) ?? this.#found.get(session)
   }
 
   get isAvailable(): boolean {
@@ -74,15 +86,15 @@ export class Selection extends Observable<SelectionState> {
     this.#set(sessions)
   }
 
-  /** Checks the `rows` from `start` to `session`. */
-  extendTo(session: string, start: string | null, rows: readonly { session: string }[]): void {
-    const order = rows.map(row => row.session)
-    const to = order.indexOf(session)
+  /** Checks the `rows` from the key `start` to the key `end`. */
+  extendTo(end: string, start: string | null, rows: readonly ListEntry[]): void {
+    const order = rows.map(entryKey)
+    const to = order.indexOf(end)
     if (to < 0) return
-    const anchor = order.indexOf(start ?? session)
+    const anchor = order.indexOf(start ?? end)
     const from = anchor < 0 ? to : anchor
-    this.#anchor = session
-    this.#set(new Set([...this.#state.sessions, ...order.slice(Math.min(from, to), Math.max(from, to) + 1)]))
+    this.#anchor = end
+    this.#set(new Set([...this.#state.sessions, ...checkable(rows.slice(Math.min(from, to), Math.max(from, to) + 1))]))
   }
 
   /** Checks every conversation of the view, including those that the list has not loaded. */
@@ -96,7 +108,7 @@ export class Selection extends Observable<SelectionState> {
     const { entries, total } = this.#lists.state
     const isListPartial = this.#lists.state.isPartial || this.#lists.hasMoreHits
     const { filters } = this
-    const sessions = new Set(entries.slice(0, SELECTION_MAX).map(({ session }) => session))
+    const sessions = new Set(checkable(entries).slice(0, SELECTION_MAX))
     if (!filters || total <= entries.length) return this.#set(sessions, isListPartial ? 'failed' : 'selected')
     this.#set(new Set(sessions), 'loading')
     let isPartial = false
@@ -107,8 +119,10 @@ export class Selection extends Observable<SelectionState> {
       // The agent has changed the selection in the meantime.
       if (this.#state !== before) return
       if (!page) return this.#set(sessions, 'failed')
-      for (const { session } of page.lines) if (sessions.size < SELECTION_MAX) sessions.add(session)
-      for (const line of page.lines) if (isTicket(line)) this.#tickets.add(line.session)
+      for (const row of rowsOf(page).filter(({ earlier }) => !earlier)) {
+        if (sessions.size < SELECTION_MAX) sessions.add(row.session)
+        this.#found.set(row.session, row)
+      }
       isPartial ||= page.partial
       next = page.next
       this.#set(new Set(sessions), 'loading')
@@ -117,7 +131,7 @@ export class Selection extends Observable<SelectionState> {
   }
 
   clear(): void {
-    this.#tickets.clear()
+    this.#found.clear()
     this.#anchor = null
     if (this.#state.sessions.size > 0) this.#set(new Set())
   }
@@ -127,16 +141,22 @@ export class Selection extends Observable<SelectionState> {
     const { sessions, all } = this.#state
     const { entries, total } = this.#lists.state
     if (sessions.size === 0 || all === 'loading' || total > entries.length) return
-    const listed = new Set(entries.map(({ session }) => session).filter(session => sessions.has(session)))
+    const listed = new Set(checkable(entries).filter(session => sessions.has(session)))
     if (listed.size < sessions.size) this.#set(listed, all)
   }
 
   #set(sessions: ReadonlySet<string>, all: SelectionState['all'] = null) {
     // New hits must not push a checked row out of a search's first page.
     if (sessions.size > 0) void this.#lists.loadAllHits()
-    const now = Date.now() + this.#desk.api.skewMs
-    this.#checkedAt = new Map(Array.from(sessions, session => [session, this.#checkedAt.get(session) ?? now]))
+    const at = Date.now() + this.#desk.api.skewMs
+    const check = (session: string): Check => {
+      const row = this.#rowOf(session)
+      return { at, conversation: row ? conversationOf(row) : null }
+    }
+    this.#checks = new Map(Array.from(sessions, session => [session, this.#checks.get(session) ?? check(session)]))
     this.#state = { sessions, all }
     this.notify(() => this.#state)
   }
 }
+
+const checkable = (entries: readonly ListEntry[]) => entries.filter(({ row }) => !row?.earlier).map(entryKey)

@@ -14,7 +14,11 @@ export function useFoundMessage(
   const [found, setFound] = useState<MessageTarget>(null)
   const shown = useRef<MessageTarget>(null)
   useEffect(() => {
-    if (!target) return
+    if (!target) {
+      // The agent has gone from an earlier message to the session's last conversation.
+      if (found) scroll.toEnd()
+      return setFound(null)
+    }
     let isCurrent = true
     void conversation.loadBackTo(target.seq).then(seq => isCurrent && setFound({ seq }))
     return () => {
@@ -23,7 +27,7 @@ export function useFoundMessage(
   }, [conversation, target])
   // Runs after every render, because the message can appear a render later than its seq.
   useLayoutEffect(() => {
-    const element = shown.current !== found && scroll.log.current?.querySelector('.highlighted')
+    const element = found && shown.current !== found && scroll.log.current?.querySelector('.highlighted')
     if (!element) return
     shown.current = found
     // Scroll events arrive later. Reporting both positions now keeps the next render from jumping back to the end.

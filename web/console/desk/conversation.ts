@@ -463,15 +463,25 @@ export class Conversation extends Observable<ConversationState> {
     await this.#loadingEarlier
   }
 
-  /** Loads the history back to this event. Returns its seq or, if it changes a message, the seq of that message. */
+  /**
+   * Loads the history back to this event. Returns its seq, or that of the message which it changes. For the end of a
+   * conversation, it returns that of the last message.
+   */
   async loadBackTo(seq: number): Promise<number> {
     if ((this.#log.cursor ?? 0) < seq) await this.refresh()
     for (let first = 0; this.#log.first > seq && this.#log.first !== first; ) {
       first = this.#log.first
       await this.loadEarlier()
     }
-    const of = this.#log.get(seq)?.of
+    const { of, kind } = this.#log.get(seq) ?? {}
+    if (kind === 'closed' || kind === 'rated') return this.#lastMessageBefore(seq)
     return of !== undefined && of < seq ? this.loadBackTo(of) : seq
+  }
+
+  async #lastMessageBefore(seq: number): Promise<number> {
+    const find = () => this.#log.events.filter(event => event.seq < seq && event.kind === 'message').at(-1)?.seq
+    if (!find()) await this.loadEarlier()
+    return find() ?? seq
   }
 
   /** Returns the number of the open or most recent conversation, or null if it cannot be determined now. */

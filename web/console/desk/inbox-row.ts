@@ -45,9 +45,18 @@ export interface InboxRow {
   ticketHead?: number | undefined
   /** Counts the session's conversations from 1. Only rows from the server have it. */
   conversation?: number | null
-  /** Set if the row shows an earlier conversation than the session's last one, so the session's ticket does not apply. */
-  earlier?: { number: number | null }
+  /**
+   * Set if the row shows an earlier conversation than the session's last one, so the session's ticket and actions do not
+   * apply. It has the ticket number and the seq of the last event, once the server has listed them.
+   */
+  earlier?: { number?: number | null; seq?: number }
 }
+
+/** Identifies a row in a list. The key of a session's last conversation is the session. */
+export const keyOf = ({ session, conversation, earlier }: Pick<InboxRow, 'session' | 'conversation' | 'earlier'>) =>
+  earlier ? `${session}-${conversation}` : session
+
+export const conversationOf = (row: InboxRow) => row.marks?.conversation ?? row.conversation ?? null
 
 /** A conversation that is reopened this soon keeps its waiting time, as on the server. */
 const UNDO_WITHIN_MS = 60_000
@@ -160,6 +169,7 @@ export const mergeRows = (listed: InboxRow, own: InboxRow): InboxRow => ({
   team: own.team ?? listed.team,
   sla: own.waitingSince === null ? null : (own.sla ?? listed.sla),
   messageAt: listed.messageAt,
+  conversation: conversationOf(own) ?? conversationOf(listed),
   hasLeft: own.waitingSince !== null && listed.hasLeft,
   comment: own.comment ?? listed.comment,
   at: Math.max(own.at, listed.at),

@@ -5,7 +5,7 @@
 import type { SiteApi } from '../../api/site-api.ts'
 import type { InboxPage } from '../../api/types.ts'
 import { reuseUnchanged } from '../../protocol/reuse.ts'
-import { type InboxRow, mergeRows, rowFromView } from './inbox-row.ts'
+import { conversationOf, type InboxRow, keyOf, mergeRows, rowFromView } from './inbox-row.ts'
 import { compareBy, type Filters, matchesFilters, type Order, queryOf } from './views.ts'
 
 /** A little more than a screenful. */
@@ -29,7 +29,7 @@ export class Inbox {
   #api: SiteApi
   #order: Order
   #onChange: () => void
-  #bySession = new Map<string, InboxRow>()
+  #byKey = new Map<string, InboxRow>()
   #next: string | null = null
   /** The last row of the last page, as it was when it loaded. The next page starts after it. */
   #lastLoaded: InboxRow | undefined
@@ -56,8 +56,9 @@ export class Inbox {
     return this.#loading !== null
   }
 
+  /** Returns the row of a session's last conversation. */
   get(session: string): InboxRow | undefined {
-    return this.#bySession.get(session)
+    return this.#byKey.get(session)
   }
 
   /** Sets how many rows, counted from the first, must be loaded. Scrolling past the first page also preloads one. */
@@ -86,48 +87,41 @@ export class Inbox {
     if (this.#lacksRows) void this.#startLoading()
   }
 
-  /** Whether only a reload can tell if this changed row belongs in the list. Rows do not name their mailbox. */
+  /** Whether only a reload can tell how this changed row belongs in the list. Rows do not name their mailbox. */
   mayLack(row: InboxRow): boolean {
-    const known = this.get(row.session)
     const matches = matchesFilters(this.filters, row)
-    if (!this.#mayListEarlier(row)) return Boolean(this.filters.mailbox) && !known && matches
-    return Boolean(known && !known.earlier) || (matches && row.state === 'closed')
+    if (this.filters.mailbox && matches && !this.get(row.session)) return true
+    if (!this.#includesEarlier || (row.conversation ?? 1) <= 1) return false
+    const isUnlisted = ({ session, earlier }: InboxRow) => session === row.session && earlier && !earlier.seq
+    return (row.state === 'closed' && (matches || this.#byKey.has(row.session))) || this.rows.some(isUnlisted)
   }
 
-  /** Resolved and Ratings show each session's newest conversation that matches, which need not be its last one. */
+  /** Resolved and Ratings have a row for each conversation of a session. */
   get #includesEarlier(): boolean {
     const { state, rating_min, rating_max } = this.filters
-    return state ? state === 'closed' : Boolean(rating_min ?? rating_max)
+    return state ? state.includes('closed') : Boolean(rating_min ?? rating_max)
   }
 
-  /** A changed row describes its session's last conversation, so it says nothing about the earlier ones. */
-  #mayListEarlier(row: InboxRow): boolean {
-    const known = this.get(row.session)
-    const hasReturned = (row.conversation ?? 1) > 1 && row.conversation !== known?.conversation
-    return this.#includesEarlier && (hasReturned || Boolean(known?.earlier))
-  }
-
-  /** Handles a session whose last conversation has left this list. Returns whether an earlier one may replace it. */
-  moveOut(session: string): boolean {
-    const known = this.get(session)
-    if (known?.earlier) return false
-    this.remove(session)
-    return known !== undefined && this.#includesEarlier
-  }
-
-  /** Removes a session that no longer belongs in this list. */
-  remove(session: string): void {
-    if (this.#loading) this.#updatesDuringLoad.push({ removed: session })
-    if (!this.#delete(session)) return
+  /** Removes the row with this key. Returns whether a reload may list its conversation as an earlier one. */
+  remove(key: string): boolean {
+    if (this.#loading) this.#updatesDuringLoad.push({ removed: key })
+    if (!this.#delete(key)) return false
     this.#onChange()
     if (this.#lacksRows) void this.#startLoading()
+    return this.#includesEarlier
   }
 
-  /** Returns whether the list had the session. */
-  #delete(session: string): boolean {
-    const known = this.#bySession.get(session)
+  /** Removes every row of an erased or merged session. Returns whether a reload may list some of them again. */
+  removeAll(session: string): boolean {
+    const earlier = this.rows.filter(row => row.earlier && row.session === session)
+    return [session, ...earlier.map(keyOf)].map(key => this.remove(key)).includes(true)
+  }
+
+  /** Returns whether the list had the row. */
+  #delete(key: string): boolean {
+    const known = this.#byKey.get(key)
     if (!known) return false
-    this.#bySession.delete(session)
+    this.#byKey.delete(key)
     this.rows = this.rows.filter(each => each !== known)
     if (this.total !== null) this.total--
     return true
@@ -173,9 +167,10 @@ export class Inbox {
       ;({ next, total } = page)
     } while (next !== null && found.length < this.#wantedCount)
     const sessions = new Set(found.map(({ session }) => session))
+    // The rows of a session are in one shard, so they are all missing or none is.
     const missed = isPartial ? this.rows.filter(({ session }) => !sessions.has(session)) : []
-    const before = this.#bySession
-    this.#bySession = new Map()
+    const before = this.#byKey
+    this.#byKey = new Map()
     this.#next = next
     this.#lastLoaded = found.at(-1)
     this.total = total === null ? null : total + missed.length
@@ -191,19 +186,21 @@ export class Inbox {
     this.#lastLoaded = found.at(-1) ?? this.#lastLoaded
     this.total = total
     this.isPartial ||= partial
+    // A visitor may have returned since an earlier page listed their conversation as the last one.
+    for (const { session, conversation, earlier } of found)
+      if (earlier && this.get(session)?.conversation === conversation) this.#delete(session)
     const [last, first] = [this.rows.at(-1), found[0]]
     const isAfterLast = !last || !first || compareBy(this.#order)(last, first) < 0
-    if (!isAfterLast || found.some(({ session }) => this.#bySession.has(session)))
-      return this.#add(found, this.#bySession)
+    if (!isAfterLast || found.some(row => this.#byKey.has(keyOf(row)))) return this.#add(found, this.#byKey)
     // Appending avoids sorting thousands of rows again for each page.
-    for (const row of found) this.#bySession.set(row.session, row)
+    for (const row of found) this.#byKey.set(keyOf(row), row)
     this.rows = [...this.rows, ...found]
   }
 
   /** Unchanged rows keep their identity, so that they are not rendered again. */
   #add(rows: readonly InboxRow[], before: ReadonlyMap<string, InboxRow>) {
-    for (const row of rows) this.#bySession.set(row.session, reuseUnchanged(before.get(row.session), row))
-    this.rows = [...this.#bySession.values()].sort(compareBy(this.#order))
+    for (const row of rows) this.#byKey.set(keyOf(row), reuseUnchanged(before.get(keyOf(row)), row))
+    this.rows = [...this.#byKey.values()].sort(compareBy(this.#order))
   }
 
   #fetchPage(after: string | null, wantedCount: number): Promise<InboxPage> {
@@ -214,10 +211,34 @@ export class Inbox {
     return this.#api.get<InboxPage>(`inbox?${query}`)
   }
 
+  /** Applies a change of a session's last conversation. Returns whether the list has changed. */
+  #put({ row, isOwn }: RowUpdate): boolean {
+    if (!this.isLoaded) return false
+    if (!this.#includesEarlier) return this.#place({ row, isOwn })
+    const { session } = row
+    const conversation = conversationOf(row)
+    // The update is older than the list.
+    if (this.#byKey.has(keyOf({ session, conversation, earlier: {} }))) return false
+    const hasReturned = conversation !== null && this.#keepAsEarlier(session, conversation)
+    // A change has the session's last rating, which may be an earlier conversation's.
+    const { score = null, comment = null } = isOwn || (conversation ?? 1) > 1 ? (this.get(session) ?? {}) : row
+    return this.#place({ row: { ...row, score, comment }, isOwn }) || hasReturned
+  }
+
+  /** Keeps the session's row if it shows a conversation before `last`. Returns whether it does. */
+  #keepAsEarlier(session: string, last: number): boolean {
+    const known = this.get(session)
+    const conversation = known && conversationOf(known)
+    if (!conversation || conversation >= last) return false
+    const { marks: _, ...row } = { ...known, conversation, earlier: {} }
+    this.#byKey.delete(session)
+    this.#add([row], this.#byKey)
+    return true
+  }
+
   /** Inserts, moves or removes a row. Returns whether the list has changed. */
-  #put(update: RowUpdate): boolean {
-    if (!this.isLoaded || this.#mayListEarlier(update.row)) return false
-    const known = this.#bySession.get(update.row.session)
+  #place(update: RowUpdate): boolean {
+    const known = this.#byKey.get(update.row.session)
     if (this.filters.mailbox && !known) return false
     const row = reuseUnchanged(known, known && update.isOwn ? mergeRows(known, update.row) : update.row)
     if (row === known) return false
@@ -228,8 +249,8 @@ export class Inbox {
     const isInLoadedRange = isMatch && (!this.hasMore || !this.#lastLoaded || compare(row, this.#lastLoaded) <= 0)
     if (!isInLoadedRange && !known) return false
     if (isInLoadedRange) others.splice(insertionIndex(others, row, compare), 0, row)
-    if (isInLoadedRange) this.#bySession.set(row.session, row)
-    else this.#bySession.delete(row.session)
+    if (isInLoadedRange) this.#byKey.set(row.session, row)
+    else this.#byKey.delete(row.session)
     if (this.total !== null && !this.hasMore) this.total = others.length
     else if (this.total !== null && known && !isMatch) this.total--
     this.rows = others
@@ -237,10 +258,10 @@ export class Inbox {
   }
 }
 
-const rowsOf = ({ lines, earlier }: InboxPage): InboxRow[] =>
+export const rowsOf = ({ lines, earlier }: InboxPage): InboxRow[] =>
   lines.map(line => {
-    const found = earlier?.find(({ session }) => session === line.session)
-    return found ? { ...rowFromView(line), earlier: { number: found.number } } : rowFromView(line)
+    const found = earlier?.find(each => each.session === line.session && each.conversation === line.conversation)
+    return { ...rowFromView(line), ...(found && { earlier: { number: found.number, seq: found.last_seq } }) }
   })
 
 /** Finds the position of a row in sorted rows, by binary search. */

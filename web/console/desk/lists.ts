@@ -17,7 +17,7 @@ import { recall, remember } from '../preferences.ts'
 import { Counts, type CountsState, NO_COUNTS } from './counts.ts'
 import type { Desk } from './desk.ts'
 import { Inbox } from './inbox.ts'
-import { type InboxRow, rowFromView } from './inbox-row.ts'
+import { type InboxRow, keyOf, rowFromView } from './inbox-row.ts'
 import { OwnList } from './own-list.ts'
 import { OwnTotals, type Totals } from './own-totals.ts'
 import { isTicket } from './ownership.ts'
@@ -53,8 +53,10 @@ export interface ListEntry {
   hit?: Pick<HitView, 'seq' | 'snippet'>
 }
 
-/** The message at which a row opens its conversation. */
-export const seqOf = ({ hit, mention }: ListEntry) => (hit ?? mention)?.seq
+/** The event at which a row opens its session. */
+export const seqOf = ({ hit, mention, row }: ListEntry) => (hit ?? mention ?? row?.earlier)?.seq
+
+export const entryKey = ({ session, row }: ListEntry) => (row?.earlier ? keyOf(row) : session)
 
 export interface ListState {
   view: ViewId
@@ -424,12 +426,12 @@ export class Lists extends Observable<ListState> {
     const { agent } = this.#desk.account
     const others = lines.filter(line => line.state !== 'open' || line.agent !== agent).map(line => line.session)
     this.#desk.reload([...moved, ...others].filter(session => isTicket(this.#own.get(session))))
-    const shown = this.#inbox()
+    const shown = this.#state.view === 'mine' ? this.#closed : this.#inbox()
     let needsReload = Boolean(changes.reload)
     for (const inbox of this.#allInboxes) {
       for (const view of lines) inbox.applyChange(rowFromView(view))
-      for (const session of gone) inbox.remove(session)
-      for (const session of moved) if (inbox.moveOut(session) && inbox === shown) needsReload = true
+      for (const session of gone) if (inbox.removeAll(session) && inbox === shown) needsReload = true
+      for (const session of moved) if (inbox.remove(session) && inbox === shown) needsReload = true
     }
     this.#counts.refreshSoon()
     if (needsReload || lines.some(view => shown?.mayLack(rowFromView(view)))) this.#reloadSoon()
@@ -707,7 +709,7 @@ export class Lists extends Observable<ListState> {
   #resolvedEntries(): ListEntry[] {
     const midnight = startOfDay(Date.now(), 0, siteZone(this.#desk.state.site?.rules?.hours))
     return this.#withoutUnresolved(this.#closed.rows)
-      .filter(({ session, at }) => at >= midnight && !this.#own.has(session))
+      .filter(row => row.at >= midnight && !this.#own.has(keyOf(row)))
       .map(row => this.#entryOf({ session: row.session }, row))
   }
 

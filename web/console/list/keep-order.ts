@@ -1,5 +1,5 @@
 // Keeps the rows in place while the pointer is over the list.
-import type { ListEntry, ListState } from '../desk/lists.ts'
+import { entryKey, type ListEntry, type ListState } from '../desk/lists.ts'
 
 export interface DisplayedEntry extends ListEntry {
   /** The entry has left the list. Its row stays until the pointer leaves, so that a click cannot hit another row. */
@@ -28,15 +28,18 @@ export function display(
 
 /** Returns the entries of `next` in the order of `before`, with new entries last. */
 export function keepOrder(before: readonly DisplayedEntry[], next: readonly ListEntry[]): readonly DisplayedEntry[] {
-  if (before.length <= next.length && before.every(({ session }, at) => next[at]?.session === session)) return next
+  if (before.every((entry, at) => next[at] && entryKey(next[at]) === entryKey(entry))) return next
   const remaining = new Map(next.map(entry => [keyOf(entry), entry]))
   const kept = before.map(entry => {
-    const current = remaining.get(keyOf(entry))
-    remaining.delete(keyOf(entry))
+    // A conversation keeps its place when its visitor returns, which changes its key.
+    const asEarlier = entry.row && keyOf({ ...entry, row: { ...entry.row, earlier: {} } })
+    const key = asEarlier && remaining.has(asEarlier) ? asEarlier : keyOf(entry)
+    const current = remaining.get(key)
+    remaining.delete(key)
     return current ?? (entry.isRemoved ? entry : { ...entry, isRemoved: true })
   })
   return [...kept, ...remaining.values()]
 }
 
 /** The list of mentions has one row for each mention, so a conversation can appear more than once. */
-const keyOf = ({ session, mention }: ListEntry) => `${session} ${mention?.seq ?? ''}`
+const keyOf = (entry: ListEntry) => `${entryKey(entry)} ${entry.mention?.seq ?? ''}`

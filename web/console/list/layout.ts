@@ -1,5 +1,6 @@
 // Places a list's rows: its entries, the titles of its groups, and the undo row.
 import { dayNumber } from '../../ui/times.ts'
+import { entryKey } from '../desk/lists.ts'
 import type { DisplayedEntry } from './keep-order.ts'
 
 /** The entries of one day, from index `first`. The last day has no count, because more of it may load. */
@@ -66,9 +67,9 @@ export function rowsOf({ entries, total, resolved, undo, ticketsFrom, days }: Ro
       const entry = isResolved ? resolved[index - total] : entries[index]
       return entry ? { kind: 'entry', entry, isResolved } : { kind: 'skeleton' }
     },
-    find(session: string | null): number {
-      const openIndex = entries.findIndex(entry => entry.session === session)
-      const resolvedIndex = resolved.findIndex(entry => entry.session === session)
+    find(key: string | null): number {
+      const openIndex = entries.findIndex(entry => entryKey(entry) === key)
+      const resolvedIndex = resolved.findIndex(entry => entryKey(entry) === key)
       if (openIndex < 0 && resolvedIndex < 0) return -1
       const index = openIndex >= 0 ? openIndex : total + resolvedIndex
       return index + extras.filter(({ before }) => before <= index).length

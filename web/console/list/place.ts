@@ -2,13 +2,14 @@
 // so that the next conversation is the one below it.
 // Invariant: a page that was opened by a link loads no extra rows, because only the tab's own position is restored.
 
-import type { ListState, Lists } from '../desk/lists.ts'
+import { entryKey, type ListState, type Lists } from '../desk/lists.ts'
 import type { Order, ViewId } from '../desk/views.ts'
 
 const STORAGE_KEY = 'everdesk.console.place'
 
 interface Source {
   readonly state: { activeSession: string | null }
+  readonly activeKey: string | null
   readonly lists: Lists
 }
 
@@ -66,10 +67,10 @@ export class ListPlace {
 
   /** The number of rows up to the open conversation, or 0 if the loaded pages lack it. */
   get #listedCount(): number {
-    const { state, lists } = this.#screen
+    const { state, lists, activeKey } = this.#screen
     const { entries, resolved, total, isLoaded } = lists.state
     if (!state.activeSession || !isLoaded) return 0
-    const countIn = (rows: ListState['entries']) => rows.findIndex(({ session }) => session === state.activeSession) + 1
+    const countIn = (rows: ListState['entries']) => rows.findIndex(entry => entryKey(entry) === activeKey) + 1
     const openCount = lists.isBeyondPages(state.activeSession) ? 0 : countIn(entries)
     const resolvedCount = countIn(resolved)
     return openCount || (resolvedCount && total + resolvedCount)

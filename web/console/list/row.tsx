@@ -9,7 +9,7 @@ import { memo } from '../../ui/memo.ts'
 import { personName, visitorName } from '../../ui/names.ts'
 import { useStore } from '../../ui/store.ts'
 import { ChannelBadge } from '../channel/badge.tsx'
-import type { ListEntry } from '../desk/lists.ts'
+import { entryKey, type ListEntry } from '../desk/lists.ts'
 import { slaStatus } from '../desk/sla.ts'
 import type { Ticket } from '../desk/tickets.ts'
 import { formatFutureTime, formatSla, formatTimestamp, formatWait } from '../format-time.ts'
@@ -56,7 +56,7 @@ export const Row = memo((props: RowProps) => {
   const t = useWords()
   const { people, me, hasSla } = useDesk()
   const { session, row, online, hit, isRemoved } = entry
-  const hasDraft = useHasDraft(session) && !isActive
+  const hasDraft = useHasDraft(session) && !isActive && !row?.earlier
   const name = visitorName(row, session, t)
   const marks = row?.marks ?? props.ticket
   const awaitsCustomer = marks?.waiting && row?.state === 'snoozed'
@@ -98,7 +98,7 @@ export const Row = memo((props: RowProps) => {
     // biome-ignore lint/a11y/useKeyWithClickEvents: the list handles the keys
     // biome-ignore lint/a11y/useFocusableInteractive: the list is one tab stop, see aria-activedescendant
     <div
-      id={`row-${session}`}
+      id={`row-${entryKey(entry)}`}
       class={`row ${hasSubjectLine ? 'email-row' : ''} ${isActive ? 'active' : ''} ${isNew ? 'new' : ''} ${isResolved ? 'done' : ''} ${isRemoved ? 'removed' : ''} ${isCheckable ? 'checkable' : ''}`}
       role="option"
       aria-selected={isActive}

@@ -1,7 +1,7 @@
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef } from 'preact/hooks'
 import { useWords } from '../../ui/console-words.ts'
 import { useStore } from '../../ui/store.ts'
-import { seqOf } from '../desk/lists.ts'
+import { entryKey, seqOf } from '../desk/lists.ts'
 import { isTicket } from '../desk/ownership.ts'
 import { filtersOf, isSearch } from '../desk/views.ts'
 import { isPhone, useNow, useScreen } from '../use-screen.ts'
@@ -29,7 +29,8 @@ export function Rows({ title }: { title: string }) {
   const t = useWords()
   const screen = useScreen()
   const lists = useStore(screen.lists)
-  const { activeSession, undo: undoable } = useStore(screen)
+  const { undo: undoable } = useStore(screen)
+  const { activeKey } = screen
   const undo = undoable?.view === lists.view ? undoable : null
   const { sessions: checked } = useStore(screen.selection)
   const filters = filtersOf(lists.view, lists.saved)
@@ -48,11 +49,11 @@ export function Rows({ title }: { title: string }) {
   }, [displayed])
   const onPress = useCallback(
     (entry: DisplayedEntry, isCheckable: boolean, event: MouseEvent) => {
-      const { selection, state } = screen
+      const { selection } = screen
       const isOnCheckbox = (event.target as Element).closest('.check') !== null
       const isTouchSelecting = isPhone() && screen.hasSelection
       if (isCheckable && event.shiftKey)
-        selection.extendTo(entry.session, selection.anchor ?? state.activeSession, before.current.entries)
+        selection.extendTo(entry.session, selection.anchor ?? screen.activeKey, before.current.entries)
       else if (isCheckable && (isOnCheckbox || isTouchSelecting || event.ctrlKey || event.metaKey))
         selection.toggle(entry.session)
       // On a phone the keyboard would cover the conversation.
@@ -62,16 +63,16 @@ export function Rows({ title }: { title: string }) {
     [screen],
   )
   // A resolved conversation leaves the list immediately, without waiting for the server.
-  const open = undo ? entries.filter(({ session }) => session !== undo.session) : entries
+  const open = undo ? entries.filter(entry => entryKey(entry) !== undo.session) : entries
   // The undo row is placed once, near the row that the list scrolls to, because a reply can move its own row far away.
   const undoAt = useMemo(() => {
     if (!undo) return 0
-    const own = before.current.entries.findIndex(({ session }) => session === undo.session)
-    const next = open.findIndex(({ session }) => session === activeSession)
+    const own = before.current.entries.findIndex(entry => entryKey(entry) === undo.session)
+    const next = open.findIndex(entry => entryKey(entry) === activeKey)
     return Math.max(0, next >= 0 && Math.abs(own - next) > UNDO_DISTANCE_MAX ? next : own)
   }, [undo])
   const resolved = lists.resolved.filter(
-    ({ session }) => session !== undo?.session && !open.some(each => each.session === session),
+    entry => entryKey(entry) !== undo?.session && !open.some(({ session }) => session === entryKey(entry)),
   )
   const total = Math.max(open.length, lists.total - (entries.length - open.length))
   const undoneRow = undo ? screen.lists.row(undo.session) : undefined
@@ -97,7 +98,7 @@ export function Rows({ title }: { title: string }) {
     return shown?.channel === 'email' ? EMAIL_ROW_HEIGHT : 1
   }
 
-  const activeIndex = rows.find(activeSession)
+  const activeIndex = rows.find(activeKey)
   const { list, probe, topOf, first, end, onScroll } = useVirtualList(
     rows.count,
     activeIndex,
@@ -125,7 +126,10 @@ export function Rows({ title }: { title: string }) {
   useStore(tickets)
   useEffect(() => {
     const shown = rendered.flatMap(({ row }) => (row.kind === 'entry' && !row.entry.online && row.entry.row) || [])
-    tickets.setVisible('list', shown)
+    tickets.setVisible(
+      'list',
+      shown.filter(row => !row.earlier),
+    )
   })
   useEffect(() => tickets.markOpened(), [lists.order, lists.isLoaded])
   useEffect(() => () => tickets.setVisible('list', []), [])
@@ -157,7 +161,7 @@ export function Rows({ title }: { title: string }) {
               class="options"
               role="listbox"
               aria-label={title}
-              aria-activedescendant={activeIndex >= 0 ? `row-${activeSession}` : undefined}
+              aria-activedescendant={activeIndex >= 0 ? `row-${activeKey}` : undefined}
               tabIndex={0}
             >
               {rendered.map(({ row, at }) => (
@@ -172,17 +176,22 @@ export function Rows({ title }: { title: string }) {
                   {row.kind === 'entry' && (
                     <Row
                       entry={row.entry}
-                      ticket={row.entry.row?.earlier ? undefined : tickets.get(row.entry.session)}
+                      ticket={tickets.get(entryKey(row.entry))}
                       mergedInto={tickets.get(tickets.get(row.entry.session)?.merge_target ?? '')?.number}
-                      replying={lists.replying[row.entry.session]}
-                      isActive={row.entry.session === activeSession}
+                      replying={lists.replying[entryKey(row.entry)]}
+                      isActive={entryKey(row.entry) === activeKey}
                       isResolved={row.isResolved}
                       isOnline={Boolean(row.entry.online) || online.has(row.entry.session)}
                       isRating={isRating}
                       hasDetails={hasDetails}
                       hasSubjectLine={(hasDetails || lists.view === 'mine') && row.entry.row?.channel === 'email'}
-                      isCheckable={screen.selection.isAvailable && !row.isResolved && !row.entry.isRemoved}
-                      isChecked={checked.size > 0 ? checked.has(row.entry.session) : undefined}
+                      isCheckable={
+                        screen.selection.isAvailable &&
+                        !row.isResolved &&
+                        !row.entry.isRemoved &&
+                        !row.entry.row?.earlier
+                      }
+                      isChecked={checked.size > 0 ? checked.has(entryKey(row.entry)) : undefined}
                       onPress={onPress}
                       at={at + 1}
                       count={rows.count}

@@ -161,10 +161,33 @@ async fn resolved_and_rated_chat_stays_listed_under_its_agent_when_the_visitor_r
         for found in [list("").await?, list(&format!("&agent={ann}")).await?] {
             let [line] = found["lines"].as_array().context("no lines")?.as_slice() else { anyhow::bail!("{found}") };
             ensure!(line["conversation"] == 1 && line["text"] == "It arrives today.", "{filter}: {found}");
-            ensure!(found["earlier"] == json!([{ "session": session, "number": 1 }]), "{filter}: {found}");
+            let earlier = &found["earlier"][0];
+            ensure!(earlier["session"] == json!(session) && earlier["conversation"] == 1, "{filter}: {found}");
+            ensure!(earlier["number"] == 1 && earlier["last_seq"].is_u64(), "{filter}: {found}");
         }
         let other = list("&agent=a999").await?;
         ensure!(other["lines"] == json!([]), "{filter}: {other}");
+    }
+
+    // Each resolved chat has its own row and rating, also if a page ends between two of them.
+    visitor.client.close(session).await?;
+    visitor.client.send(session, "And my refund?").await?;
+    visitor.client.close(session).await?;
+    for limit in [1, 2, 50] {
+        let mut rows = Vec::new();
+        let mut earlier_rows = Vec::new();
+        let mut after = Some(String::new());
+        while let Some(cursor) = after {
+            let path = format!("/v1/inbox?state=closed&limit={limit}{cursor}");
+            let page = call_ok(&cluster, &token, "GET", &path, None).await?;
+            let lines = serde_json::from_value::<Vec<InboxLine>>(page["lines"].clone())?;
+            rows.extend(lines.iter().map(|line| (line.conversation, line.score)));
+            let earlier = page["earlier"].as_array().into_iter().flatten();
+            earlier_rows.extend(earlier.map(|one| one["conversation"].as_u64()));
+            after = page["next"].as_str().map(|next| format!("&after={next}"));
+        }
+        ensure!(rows == [(3, None), (2, None), (1, Some(5))], "{limit}: {rows:?}");
+        ensure!(earlier_rows == [Some(2), Some(1)], "{limit}: {earlier_rows:?}");
     }
     Ok(())
 }

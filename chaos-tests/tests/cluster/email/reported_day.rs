@@ -194,7 +194,7 @@ async fn reports_exports_and_lists_agree_on_a_day_of_ordinary_work() -> anyhow::
     let resolved = day.listed("state=closed").await?;
     ensure!(resolved == ["", "mia@example.org", "noa@example.org"], "{resolved:?}");
     // Only the unfiltered list has the spam, the merged ticket and the side conversation.
-    for (query, count) in [("state=open", 1), ("state=waiting", 2), ("state=open,waiting,closed", 5), ("limit=50", 8)] {
+    for (query, count) in [("state=open", 1), ("state=waiting", 2), ("state=open,waiting,closed", 6), ("limit=50", 8)] {
         let listed = day.listed(query).await?;
         ensure!(listed.len() == count, "{query}: {listed:?}");
     }

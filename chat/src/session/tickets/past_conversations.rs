@@ -182,8 +182,21 @@ impl Shard {
         Ok(labels)
     }
 
+    /// The summary of one conversation. It has none if it has expired, or was followed by another one before version 7.
+    pub(crate) fn past_conversation(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        conversation: u64,
+    ) -> Result<Option<PastConversationRow>, ApplyError> {
+        if let Some(change) = self.past_conversations.peek(&(id, conversation)) {
+            return Ok((!change.is_deleted).then(|| change.row.clone()));
+        }
+        rows::read(rows, "past conversation", &keys::past_conversation(id, conversation))
+    }
+
     /// The summaries of a session by conversation. At most `INBOX_SCAN_MAX` stored ones are read.
-    pub(crate) fn past_conversations_of(
+    fn past_conversations_of(
         &self,
         rows: &dyn Rows,
         id: SessionId,
@@ -306,9 +319,14 @@ impl PastConversationReader {
         limit: usize,
     ) -> Result<InboxPage, ApplyError> {
         let group = order.last_group();
-        let position = |(Reverse(ms), session, _): PastPosition| InboxPosition { group, ms: !ms, session };
+        let position = |(Reverse(ms), session, conversation): PastPosition| InboxPosition {
+            group,
+            ms: !ms,
+            session,
+            earlier: Some(conversation),
+        };
         let after = after.filter(|after| after.group >= group);
-        let after = after.map(|after| (Reverse(!after.ms), after.session, u64::MAX));
+        let after = after.map(|after| (Reverse(!after.ms), after.session, after.earlier.unwrap_or(0)));
         let (found, next) = self.page(rows, filter, after, limit)?;
         let positions = found.iter().map(|row| position(row.position())).collect();
         Ok(InboxPage { positions, next: next.map(position), open: 0 })

@@ -18,7 +18,7 @@ use node_services::http::route::Route;
 use node_sockets::calls::ask::{ask, leader_of, members};
 use node_sockets::calls::sessions::SessionState;
 use node_sockets::reads::inbox::{
-    InboxRequest, LINES_MAX, Lines, LinesRequest, PartialInboxPage, Place, Sort, earlier,
+    EarlierLine, InboxRequest, LINES_MAX, Lines, LinesRequest, PartialInboxPage, Place, Sort, earlier,
 };
 use node_sockets::reads::reports::ConversationNumbersRequest;
 use node_sockets::site::desk::ChannelName;
@@ -71,10 +71,10 @@ pub struct InboxQuery {
     /// Filter by the name of an email channel's account.
     #[param(min_length = 1, max_length = 64, nullable = false)]
     mailbox: Option<String>,
-    /// The minimum value of the visitor's latest rating, from 1 to 5.
+    /// The minimum value of the rating, from 1 to 5.
     #[param(minimum = 1, maximum = 5, nullable = false)]
     rating_min: Option<u8>,
-    /// The maximum value of the visitor's latest rating, from 1 to 5.
+    /// The maximum value of the rating, from 1 to 5.
     #[param(minimum = 1, maximum = 5, nullable = false)]
     rating_max: Option<u8>,
     /// Return only conversations last active at or after this time: milliseconds since 1970, a timestamp like
@@ -134,42 +134,28 @@ pub struct InboxView {
     pub partial: bool,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
-pub struct EarlierLine {
-    #[schema(value_type = String)]
-    pub session: SessionId,
-    /// The conversation's ticket number. Null if it has none, or while the desk's shard has no leader.
-    pub number: Option<u64>,
-}
-
 pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>) -> Answer<InboxView> {
     let mut request = request_of(&app, site, &query).await?;
-    request.only_resolved = request.states.contains(&SessionState::Closed);
+    let lists_resolved = request.states.contains(&SessionState::Closed);
     let lists_ratings = request.states.is_empty() && request.rating.is_some();
     // These two filters match no closed conversation.
     let is_about_open = request.sla.is_some() || request.waiting_for_customer;
-    request.includes_earlier = (request.only_resolved || lists_ratings) && !is_about_open;
+    request.includes_earlier = (lists_resolved || lists_ratings) && !is_about_open;
     let mut page = read_page(&app, &request).await?;
     if !page.earlier.is_empty() {
-        page.earlier = Box::pin(numbered(&app, site, &page)).await;
+        Box::pin(add_numbers(&app, site, &mut page.earlier)).await;
     }
     Ok(Json(page))
 }
 
-/// Returns the page's earlier lines with their ticket numbers. A list is useful without them, so this does not fail.
-async fn numbered(app: &App, site: SiteId, page: &InboxView) -> Vec<EarlierLine> {
-    let lines = page.lines.iter().filter(|line| page.earlier.iter().any(|one| one.session == line.session));
-    let conversations = lines.map(|line| (line.session, line.conversation)).collect();
-    let request = ConversationNumbersRequest { site, conversations };
-    let numbers = match leader_of(app, app.cluster.router.shard_of(Target::Desk(site))) {
-        Ok(desk) => ask(app, desk, &request).await.unwrap_or_default(),
-        Err(_) => Vec::new(),
-    };
-    let sessions = request.conversations.iter().map(|(session, _)| *session);
-    sessions
-        .enumerate()
-        .map(|(at, session)| EarlierLine { session, number: numbers.get(at).copied().flatten() })
-        .collect()
+/// Adds the ticket numbers. A list is useful without them, so this does not fail.
+async fn add_numbers(app: &App, site: SiteId, lines: &mut [EarlierLine]) {
+    let Ok(desk) = leader_of(app, app.cluster.router.shard_of(Target::Desk(site))) else { return };
+    let conversations = lines.iter().map(|line| (line.session, line.conversation)).collect();
+    let numbers = ask(app, desk, &ConversationNumbersRequest { site, conversations }).await.unwrap_or_default();
+    for (line, number) in lines.iter_mut().zip(numbers) {
+        line.number = number;
+    }
 }
 
 /// Validates a query, and resolves its names.
@@ -189,7 +175,6 @@ pub async fn request_of(app: &Data<App>, site: SiteId, query: &InboxQuery) -> Re
         who: words("who", query.who.as_deref())?,
         sla: query.sla,
         waiting_for_customer: query.waiting_for_customer == Some(true),
-        only_resolved: false,
         includes_earlier: false,
         count_unread: query.count_unread == Some(true),
         sort: query.sort.unwrap_or_default(),
@@ -217,7 +202,8 @@ pub async fn read_page(app: &App, request: &InboxRequest) -> Result<InboxView, P
         let rest = InboxRequest { after: page.next, limit: missing, count_unread: false, ..request.clone() };
         let mut rest = Box::pin(read_part(app, &rest, missing)).await?;
         // A conversation can move down the list between the two requests.
-        page.lines.retain(|line| rest.lines.iter().all(|newer| newer.session != line.session));
+        let key = |line: &InboxLine| (line.session, request.includes_earlier.then_some(line.conversation));
+        page.lines.retain(|line| rest.lines.iter().all(|newer| key(newer) != key(line)));
         page.lines.append(&mut rest.lines);
         page.earlier.append(&mut rest.earlier);
         page.next = rest.next;
@@ -233,15 +219,15 @@ fn share_of(limit: usize, nodes: usize) -> usize {
 }
 
 async fn read_part(app: &App, request: &InboxRequest, limit: usize) -> Result<InboxView, Problem> {
-    let found: Vec<PartialInboxPage> = ask_leaders(app, request).await?;
+    let mut found: Vec<PartialInboxPage> = ask_leaders(app, request).await?;
     let partial = is_partial(app, found.iter().flat_map(|found| &found.shards));
     let has_closed = request.states.is_empty() || request.states.contains(&SessionState::Closed);
     let total = ((!has_closed || request.sla.is_some()) && !request.waiting_for_customer)
         .then(|| found.iter().map(|found| found.open).sum());
     let unread = found.iter().map(|found| found.unread).sum::<Option<u64>>().filter(|_| request.count_unread);
-    let sessions = found.iter().flat_map(|found| &found.earlier);
-    let earlier = sessions.map(|&session| EarlierLine { session, number: None }).collect();
+    let mut earlier: Vec<EarlierLine> = found.iter_mut().flat_map(|found| std::mem::take(&mut found.earlier)).collect();
     let (lines, next) = merge(found, limit);
+    earlier.retain(|one| lines.iter().any(|line| line.session == one.session && line.conversation == one.conversation));
     Ok(InboxView { lines, next, total, unread, earlier, partial })
 }
 
@@ -321,7 +307,7 @@ mod tests {
     use proto::peer::search::Standing;
 
     fn place(ms: u64) -> Place {
-        Place(InboxPosition { group: 0, ms, session: SessionId(ms.into()) })
+        Place(InboxPosition::new(0, ms, SessionId(ms.into())))
     }
 
     fn found(times: &[u64], next: Option<u64>) -> PartialInboxPage {

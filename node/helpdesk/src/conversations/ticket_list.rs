@@ -76,5 +76,5 @@ fn matches(request: &InboxRequest, line: &InboxLine) -> bool {
 }
 
 fn place_of(line: &InboxLine) -> Place {
-    Place(InboxPosition { group: 0, ms: !line.at_ms, session: line.session })
+    Place(InboxPosition::new(0, !line.at_ms, line.session))
 }

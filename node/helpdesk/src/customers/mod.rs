@@ -99,7 +99,7 @@ async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<CustomersQuery>
     let exact = directory::lookup::exact(&app, site, query.q.as_deref().unwrap_or_default()).await;
     let exact = exact.ok().filter(|exact| exact.len() <= request.limit).unwrap_or_default();
     if request.after.is_none() && !exact.is_empty() {
-        let top = Place(InboxPosition { group: 0, ms: 0, session: SessionId(0) });
+        let top = Place(InboxPosition::new(0, 0, SessionId(0)));
         return Ok(Json(Customers { customers: exact, next: Some(top), partial: false }));
     }
     let found: Vec<PartialInboxPage<Customer>> = inbox::ask_leaders(&app, &CustomersRequest(request.clone())).await?;

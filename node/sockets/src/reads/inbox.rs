@@ -17,7 +17,6 @@ use proto::ids::{AgentId, SessionId, ShardId, SiteId, TeamId};
 use proto::log::command::Target;
 use proto::peer::search::Standing;
 use serde::{Deserialize, Serialize};
-use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::fmt;
@@ -51,8 +50,9 @@ pub struct Place(pub InboxPosition);
 
 impl fmt::Display for Place {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Place(InboxPosition { group, ms, session }) = self;
-        write!(f, "i{group}.{ms}.{session}")
+        let Place(InboxPosition { group, ms, session, earlier }) = self;
+        write!(f, "i{group}.{ms}.{session}")?;
+        earlier.map_or(Ok(()), |conversation| write!(f, ".{conversation}"))
     }
 }
 
@@ -63,8 +63,12 @@ impl FromStr for Place {
         let read = || {
             let mut parts = text.strip_prefix('i')?.split('.');
             let (group, ms, session) = (parts.next()?, parts.next()?, parts.next()?);
-            let place =
-                InboxPosition { group: group.parse().ok()?, ms: ms.parse().ok()?, session: session.parse().ok()? };
+            let place = InboxPosition {
+                group: group.parse().ok()?,
+                ms: ms.parse().ok()?,
+                session: session.parse().ok()?,
+                earlier: parts.next().map(str::parse::<u64>).transpose().ok()?,
+            };
             parts.next().is_none().then_some(Place(place))
         };
         read().ok_or("invalid cursor: use the next value from the previous page")
@@ -105,10 +109,7 @@ pub struct InboxRequest {
     /// Keeps only the conversations that wait for the customer.
     #[serde(default)]
     pub waiting_for_customer: bool,
-    /// Omits closed conversations that are spam, merged or side conversations. It needs `includes_earlier`.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub only_resolved: bool,
-    /// Lists each session's newest conversation that matches, which need not be its last one.
+    /// Also lists the conversations before a session's last one. See [`chat::Shard::listed_conversation`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub includes_earlier: bool,
     /// Also counts the unread conversations of the whole list. It ignores `sla`.
@@ -136,7 +137,6 @@ impl InboxRequest {
             who: Vec::new(),
             sla: None,
             waiting_for_customer: false,
-            only_resolved: false,
             includes_earlier: false,
             count_unread: false,
             sort,
@@ -148,7 +148,7 @@ impl InboxRequest {
     /// Returns the filters for unclosed and for closed conversations. A filter is `None` if the query excludes that
     /// kind.
     pub(super) fn filters(&self) -> (Option<InboxFilter>, Option<InboxFilter>) {
-        let standings = self.states.iter().map(|state| Standing::from(*state)).collect::<Vec<_>>();
+        let standings = self.standings();
         let all = [Standing::Open, Standing::Waiting, Standing::Snoozed, Standing::Bot, Standing::Closed];
         let (closed, open): (Vec<_>, Vec<_>) = all
             .into_iter()
@@ -158,9 +158,8 @@ impl InboxRequest {
         (filter(open), filter(closed))
     }
 
-    /// Whether earlier conversations have positions of their own. Only sessions have the details that `who` searches.
-    fn scans_earlier(&self) -> bool {
-        self.includes_earlier && self.who.is_empty()
+    fn standings(&self) -> Vec<Standing> {
+        self.states.iter().map(|state| Standing::from(*state)).collect()
     }
 
     fn filter(&self, standings: Vec<Standing>) -> InboxFilter {
@@ -195,9 +194,22 @@ pub struct PartialInboxPage<Line = InboxLine> {
     /// The number of unread conversations in the whole list. `None` unless it was requested and the node can count them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unread: Option<u64>,
-    /// The sessions whose line describes an earlier conversation than their last one.
+    /// The lines that describe an earlier conversation than their session's last one, without their ticket numbers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub earlier: Vec<SessionId>,
+    pub earlier: Vec<EarlierLine>,
+}
+
+/// Identifies a line that describes an earlier conversation than its session's last one.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct EarlierLine {
+    #[schema(value_type = String)]
+    pub session: SessionId,
+    /// The number of the conversation within the session, as in its line.
+    pub conversation: u64,
+    /// The seq of the conversation's last event.
+    pub last_seq: u64,
+    /// The conversation's ticket number. Null if it has none, or while the desk's shard has no leader.
+    pub number: Option<u64>,
 }
 
 impl<Line> Default for PartialInboxPage<Line> {
@@ -284,28 +296,21 @@ pub fn local_list(node: &ClusterNode, request: &InboxRequest) -> Result<PartialI
     let (open, closed) = request.filters();
     let unread =
         request.count_unread.then(|| open.as_ref().map_or(Ok(0), |open| count_unread(node, open))).transpose()?;
-    let filter = request.filter(request.states.iter().map(|state| Standing::from(*state)).collect());
-    let earlier_sessions = RefCell::new(Vec::new());
-    let page = read_list(node, request, &[open, closed], |shard, position, source| {
+    let filter = request.filter(request.standings());
+    let mut earlier = Vec::new();
+    let page = read_list(node, request, &[open, closed], |shard, position| {
         let session = position.session;
-        let listed = if request.includes_earlier {
-            peek(shard, |state, rows| state.listed_conversation(rows, session, &filter, request.only_resolved))?
-        } else {
-            ListedConversation::Last
-        };
-        // A session can have a position for each of its conversations, and is listed at that of the selected one.
-        match listed {
-            ListedConversation::Last if source == Source::Last => line(shard, session),
-            ListedConversation::Earlier(line)
-                if !request.scans_earlier() || source == Source::Earlier && position.ms == !line.at_ms =>
-            {
-                earlier_sessions.borrow_mut().push(session);
-                Ok(Some(*line))
-            }
-            _ => Ok(None),
+        if !request.includes_earlier {
+            return line(shard, session);
         }
+        let listed = peek(shard, |state, rows| state.listed_conversation(rows, position, &filter))?;
+        let Some(ListedConversation { line, last_seq }) = listed else { return Ok(None) };
+        if let Some(conversation) = position.earlier {
+            earlier.push(EarlierLine { session, conversation, last_seq, number: None });
+        }
+        Ok(Some(line))
     })?;
-    Ok(PartialInboxPage { unread, earlier: earlier_sessions.into_inner(), ..page })
+    Ok(PartialInboxPage { unread, earlier, ..page })
 }
 
 fn count_unread(node: &ClusterNode, filter: &InboxFilter) -> Result<u64, Problem> {
@@ -327,17 +332,10 @@ fn count_unread(node: &ClusterNode, filter: &InboxFilter) -> Result<u64, Problem
 pub fn local_customers(node: &ClusterNode, request: &InboxRequest) -> Result<PartialInboxPage<Customer>, Problem> {
     let (open, closed) = request.filters();
     let contacts = InboxFilter { contacts: true, ..request.filter(Vec::new()) };
-    read_list(node, request, &[open, closed, Some(contacts)], |shard, InboxPosition { session, .. }, _| {
+    read_list(node, request, &[open, closed, Some(contacts)], |shard, InboxPosition { session, .. }| {
         let customer = peek(shard, |state, rows| state.customer(rows, request.site, session))?;
         Ok(customer.filter(|customer| !customer.is_erased).map(|customer| Customer::of(session, customer)))
     })
-}
-
-/// Which of a session's conversations has a position in a list.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Source {
-    Last,
-    Earlier,
 }
 
 /// Reads a page of the sessions that match any of the filters.
@@ -345,7 +343,7 @@ fn read_list<Line>(
     node: &ClusterNode,
     request: &InboxRequest,
     filters: &[Option<InboxFilter>],
-    line: impl Fn(&Shard, InboxPosition, Source) -> Result<Option<Line>, Problem>,
+    mut line: impl FnMut(&Shard, InboxPosition) -> Result<Option<Line>, Problem>,
 ) -> Result<PartialInboxPage<Line>, Problem> {
     let limit = request.limit.min(LINES_MAX);
     let order = match request.sort {
@@ -357,14 +355,16 @@ fn read_list<Line>(
     let mut places = Vec::new();
     for shard in node.router.led() {
         let ((reader, past), rows) = shard.detach(|state| {
-            let past = request.scans_earlier().then(|| state.past_conversation_reader(request.site));
+            // Only sessions have the details that `who` searches.
+            let scans_earlier = request.includes_earlier && request.who.is_empty();
+            let past = scans_earlier.then(|| state.past_conversation_reader(request.site));
             (state.inbox_reader(request.site), past)
         });
         if let Some(past) = past {
             let after = request.after.map(|Place(after)| after);
             let page = past.inbox_page(&rows, &request.filter(Vec::new()), order, after, limit);
             let page = page.map_err(|error| unreadable(&shard, &error))?;
-            places.extend(page.positions.into_iter().map(|place| (Place(place), shard.clone(), Source::Earlier)));
+            places.extend(page.positions.into_iter().map(|place| (Place(place), shard.clone())));
             found.next = earlier(found.next, page.next.map(Place));
         }
         // Reading closed conversations may take many slices. The others need only one.
@@ -380,7 +380,7 @@ fn read_list<Line>(
                 count += page.positions.len();
                 found.open += page.open;
                 after = page.next;
-                places.extend(page.positions.into_iter().map(|place| (Place(place), shard.clone(), Source::Last)));
+                places.extend(page.positions.into_iter().map(|place| (Place(place), shard.clone())));
                 if after.is_none() || count >= limit {
                     break;
                 }
@@ -389,14 +389,14 @@ fn read_list<Line>(
         }
         found.shards.push(shard.id);
     }
-    places.retain(|(place, ..)| found.next.is_none_or(|next| *place <= next));
-    places.sort_by_key(|(place, ..)| *place);
+    places.retain(|(place, _)| found.next.is_none_or(|next| *place <= next));
+    places.sort_by_key(|(place, _)| *place);
     if places.len() > limit {
-        found.next = earlier(found.next, places.get(limit.saturating_sub(1)).map(|(place, ..)| *place));
+        found.next = earlier(found.next, places.get(limit.saturating_sub(1)).map(|(place, _)| *place));
         places.truncate(limit);
     }
-    for (place, shard, source) in places {
-        found.lines.extend(line(&shard, place.0, source)?.map(|line| (place, line)));
+    for (place, shard) in places {
+        found.lines.extend(line(&shard, place.0)?.map(|line| (place, line)));
     }
     Ok(found)
 }
@@ -515,11 +515,12 @@ mod tests {
 
     #[test]
     fn cursor_round_trips_and_malformed_ones_are_rejected() {
-        let place = Place(InboxPosition { group: 1, ms: u64::MAX, session: SessionId(7) });
-        assert_eq!(place.to_string().parse(), Ok(place));
-        for wrong in
-            ["", "i", "i1.2", "s1.2.00000000000000000000000000000007", "i1.2.00000000000000000000000000000007.3"]
-        {
+        for earlier in [None, Some(3)] {
+            let place = Place(InboxPosition { group: 1, ms: u64::MAX, session: SessionId(7), earlier });
+            assert_eq!(place.to_string().parse(), Ok(place));
+        }
+        let id = SessionId(7);
+        for wrong in ["", "i", "i1.2", &format!("s1.2.{id}"), &format!("i1.2.{id}."), &format!("i1.2.{id}.3.4")] {
             assert!(wrong.parse::<Place>().is_err(), "{wrong}");
         }
     }
