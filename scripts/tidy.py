@@ -268,6 +268,17 @@ def check_isolation():
                 yield f"{folder}{name}: call isolation::check() before connecting, or a restored copy connects too"
 
 
+READ_WITHOUT_READER = re.compile(r"ShardCall::(Attach|History|Attachment|Search|Feed|Queue|Emails)\b")
+
+
+def check_readers():
+    for folder, sources in node_sources().items():
+        for name, code in sources.items():
+            is_exempt = name.startswith("testing/") or name.endswith("tests.rs")
+            if not is_exempt and (call := READ_WITHOUT_READER.search(code.split("#[cfg(test)]\nmod tests")[0])):
+                yield f"{folder}{name}: {call[0]} sees every conversation: send a ConversationRead with read_shard"
+
+
 def counts():
     """Maps the name of each count that must not grow to the locations that it counts."""
     cycles = [
@@ -435,6 +446,7 @@ CHECKS = {
     "dependencies": check_dependencies,
     "crate-sizes": check_crate_sizes,
     "isolation": check_isolation,
+    "readers": check_readers,
     "counts": check_counts,
     "links": check_links,
     "paths": check_paths,

@@ -1,6 +1,8 @@
 //! Fills one shard with years of conversations, and measures the longest reports that the API allows.
 //! Invariant: the shard gets real commands and uses RocksDB. Only Raft is left out, so that the clock can jump.
 
+#[expect(clippy::disallowed_types, reason = "the benchmark inspects the state")]
+use chat::UnguardedReads;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Instant;

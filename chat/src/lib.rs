@@ -3,6 +3,7 @@
 //! Invariant: the same commands produce the same outcomes and the same state hash on every replica, regardless of when
 //! checkpoints and evictions happen.
 
+mod access;
 pub mod admission;
 mod agent;
 mod apply;
@@ -36,6 +37,7 @@ mod state;
 mod tests;
 pub mod text;
 
+pub use access::{Guarded, SeenBy, UnguardedReads};
 pub use apply::Shard;
 pub use archive::orphans::OrphanObject;
 pub use archive::read::WithObjects;

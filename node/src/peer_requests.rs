@@ -71,7 +71,8 @@ use node_sockets::site::disk_guard::DiskFullRequest;
 use node_sockets::site::storage_quota::{self, FileBytesRequest, UsageRequest};
 use node_sockets::sla::departures::{self, PresentSessionsRequest};
 use proto::client::InboxLine;
-use proto::ids::{SessionId, ShardId};
+use proto::ids::ShardId;
+use proto::model::reader::Reader;
 use std::sync::Arc;
 
 /// Answers an encoded request. `allow_drills` is true if operators may inject faults on this node.
@@ -140,7 +141,7 @@ handlers! {
     SetLogFilterRequest => |request| set_log_filter(request.filter.as_deref()),
     Fault => |fault| drills::cause(allow_drills, node, &fault),
     SessionsRequest => |request| session_list::find(node, &request),
-    SessionRequest => |request| inspect_session(local, node, request.session).await,
+    SessionRequest => |request| inspect_session(local, node, request).await,
     InboundRequest => |request| inbound::inspect(node, request).await,
     ThreadPinsRequest => |request| inbound::inspect_pins(node, request.session).await,
     FilteredRequest => |request| filtered::inspect(node, request).await,
@@ -166,8 +167,9 @@ handlers! {
     FramesRequest => |request| Ok(hub.http_connections.take(&request.connection, request.n, request.frames.as_bytes())),
     PollRequest => |request| Ok(forwarded_poll(hub, &request.connection, request.after).await),
     InboxRequest => |request| {
+        let reader = request.reader;
         let page = read(node, move |node| inbox::local_list(node, &request)).await?;
-        with_earlier_messages(node, page, |page| {
+        with_earlier_messages(node, reader, page, |page| {
             let lines = page.lines.iter_mut().map(|(_, line)| line);
             let earlier: Vec<_> = page.earlier.iter().map(|one| (one.session, one.conversation)).collect();
             lines.filter(|line| !earlier.contains(&(line.session, line.conversation))).collect()
@@ -178,13 +180,20 @@ handlers! {
         read(node, move |node| inbox::local_counts(node, &request)).await
     },
     LinesRequest => |request| {
-        let found = read(node, move |node| inbox::local_lines(node, request.site, &request.sessions)).await?;
-        with_earlier_messages(node, found, |found| found.lines.iter_mut().collect()).await
+        let reader = request.reader;
+        let found = read(node, move |node| inbox::local_lines(node, reader, &request.sessions)).await?;
+        with_earlier_messages(node, reader, found, |found| found.lines.iter_mut().collect()).await
     },
     TicketsRequest => |request| read(node, move |node| tickets::local(node, &request)).await,
     SiteChangesRequest => |request| {
-        let sites = read(node, move |node| inbox::local_changes(node, &request.sites)).await?;
-        with_earlier_messages(node, sites, |sites| sites.iter_mut().flat_map(|site| &mut site.lines).collect()).await
+        let readers: Vec<Reader> = request.sites.iter().map(|asked| asked.site.into()).collect();
+        let mut sites = read(node, move |node| inbox::local_changes(node, &request.sites)).await?;
+        let mut lines = Vec::new();
+        for (reader, changes) in readers.into_iter().zip(&mut sites) {
+            lines.extend(changes.lines.iter_mut().map(|line| (reader, line)));
+        }
+        Box::pin(earlier_messages::add_to(node, lines)).await;
+        Ok(sites)
     },
     CustomersRequest => |request| read(node, move |node| inbox::local_customers(node, &request.0)).await,
     CustomerRequest => |request| customers::inspect(node, request.site, request.session).await,
@@ -209,7 +218,7 @@ handlers! {
     PresenceRequest => |request| Ok(node_channels::mailer::on_this_node(hub, request.session)),
     SendingRequest => |_| read(node, move |node| Ok(peers::local(node, has_mailer))).await,
     PresentSessionsRequest => |request| Ok(departures::present(hub, request.sessions)),
-    ConversationTimesRequest => |request| read(node, move |node| reports::local_times(node, request.site, &request.sessions)).await,
+    ConversationTimesRequest => |request| read(node, move |node| reports::local_times(node, request.reader, &request.sessions)).await,
     PastConversationsRequest => |request| read(node, move |node| reports::past_conversations(node, &request)).await,
     ConversationNumbersRequest => |request| read(node, move |node| reports::conversation_numbers(node, &request)).await,
     DrilldownRequest => |request| reports::drilldown(node, request).await,
@@ -250,10 +259,12 @@ async fn read<T: Send + 'static>(
 /// Completes the inbox rows in a response.
 async fn with_earlier_messages<T>(
     node: &Arc<ClusterNode>,
+    reader: Reader,
     mut response: T,
     lines_of: fn(&mut T) -> Vec<&mut InboxLine>,
 ) -> Result<T, Problem> {
-    Box::pin(earlier_messages::add_to(node, lines_of(&mut response))).await;
+    Box::pin(earlier_messages::add_to(node, lines_of(&mut response).into_iter().map(|line| (reader, line)).collect()))
+        .await;
     Ok(response)
 }
 
@@ -273,8 +284,13 @@ fn set_log_filter(filter: Option<&str>) -> Result<String, Problem> {
     Ok(node_base::telemetry::filter().unwrap_or_default())
 }
 
-async fn inspect_session(local: &LocalNode, node: &ClusterNode, session: SessionId) -> Result<SessionView, Problem> {
-    node_sockets::calls::sessions::inspect(node, session, &local.subscribers, || local.sessions.is_active(session))
+async fn inspect_session(
+    local: &LocalNode,
+    node: &ClusterNode,
+    request: SessionRequest,
+) -> Result<SessionView, Problem> {
+    let session = request.session;
+    node_sockets::calls::sessions::inspect(node, request, &local.subscribers, || local.sessions.is_active(session))
         .await
 }
 

@@ -99,6 +99,8 @@ features! {
     AuditTexts = 7,
     /// Reports keep the name of a removed team.
     RemovedTeamNames = 7,
+    /// A call that reads conversations names its reader.
+    Readers = 7,
     /// Every feature has all operators and groups of conditions, and routes ignore case and accents.
     Conditions = 7,
 }

@@ -411,7 +411,7 @@ impl Shard {
     /// Returns a finished attachment, or `None` if it does not exist or is not finished.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn attachment(
+    pub(crate) fn attachment(
         &self,
         rows: &dyn Rows,
         session: SessionId,

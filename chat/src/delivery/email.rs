@@ -9,8 +9,9 @@ use crate::apply::Shard;
 use crate::limits::{EMAIL_ADDRESS_BYTES_MAX, TRANSCRIPTS_PER_HOUR_MAX, TRANSCRIPTS_UNLIMITED_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::state::rows::Rows;
-use proto::ids::{SessionId, SiteId};
+use proto::ids::SessionId;
 use proto::model::email::{Email, EmailChange};
+use proto::model::reader::Reader;
 use proto::version::Feature;
 
 const HOUR_MS: u64 = 3_600_000;
@@ -118,12 +119,18 @@ impl Shard {
     /// Returns up to `limit` emails of a site, including failed ones, and the site's total count.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn emails(&mut self, rows: &dyn Rows, site: SiteId, limit: usize) -> Result<(Vec<Email>, u64), ApplyError> {
+    pub fn emails(
+        &mut self,
+        rows: &dyn Rows,
+        reader: impl Into<Reader>,
+        limit: usize,
+    ) -> Result<(Vec<Email>, u64), ApplyError> {
+        let reader: Reader = reader.into();
         if self.work.has(Feature::Outbox) {
-            return self.list_outgoing(rows, site, limit);
+            return self.list_outgoing(rows, reader, limit);
         }
         self.emails.load(rows, self.work.tick)?;
-        Ok(self.earlier_emails(site, limit))
+        Ok(self.earlier_emails(reader.site(), limit))
     }
 
     /// Returns the number of pending emails and the number of failed ones, without the replies of tickets.

@@ -11,6 +11,7 @@ use crate::state::keys;
 use crate::state::rows::{self, FeedBlockRow, FeedEntryRow, Rows, corrupt};
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::Event;
+use proto::model::reader::Reader;
 use proto::peer::feed::{FeedItem, FeedPage};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
@@ -207,25 +208,29 @@ impl Shard {
         self.work.feed.head()
     }
 
-    /// Returns up to `limit` events of a site with numbers above `after`, and about `bytes_max` bytes. A page scans a
+    /// Returns up to `limit` visible events with numbers above `after`, and about `bytes_max` bytes. A page scans a
     /// limited number of entries, so it may be short or even empty. Continue while `next` is below `head`.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn feed(
         &self,
         rows: &dyn Rows,
-        site: SiteId,
+        reader: impl Into<Reader>,
         after: u64,
         limit: usize,
         bytes_max: usize,
     ) -> Result<FeedPage, ApplyError> {
+        let reader: Reader = reader.into();
         let feed = &self.work.feed;
         let (head, first) = (feed.head(), feed.first());
         let mut page = FeedPage { items: Vec::new(), next: after.max(first - 1).min(head), head, first };
         let mut bytes = 0;
         let mut ahead = BTreeMap::new();
         for (number, entry) in feed.read(rows, page.next, FEED_SCAN_MAX)? {
-            if entry.site == site && entry.imported_seqs().is_none() {
+            if entry.site == reader.site()
+                && entry.imported_seqs().is_none()
+                && (ahead.contains_key(&entry.session) || !self.seen_by(reader).is_hidden(rows, entry.session)?)
+            {
                 if page.items.len() >= limit || bytes >= bytes_max {
                     break;
                 }
@@ -374,7 +379,12 @@ impl Shard {
     /// An event of a session, in its current form.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn event(&self, rows: &dyn Rows, session: SessionId, seq: u64) -> Result<Option<Arc<Event>>, ApplyError> {
+    pub(crate) fn event(
+        &self,
+        rows: &dyn Rows,
+        session: SessionId,
+        seq: u64,
+    ) -> Result<Option<Arc<Event>>, ApplyError> {
         self.with_session(rows, session, |stored| stored.log.find(rows, session, seq))?.map_or(Ok(None), |found| found)
     }
 }

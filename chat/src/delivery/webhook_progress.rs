@@ -203,7 +203,7 @@ impl Shard {
     /// `None` if the session does not exist.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn events_between(
+    pub(crate) fn events_between(
         &self,
         rows: &dyn Rows,
         session: SessionId,

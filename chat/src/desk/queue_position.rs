@@ -4,12 +4,14 @@
 
 use super::ranking::Precedence;
 use super::{Desk, Lane};
+use crate::access::Guarded;
 use crate::apply::Shard;
 use crate::outcome::ApplyError;
 use crate::state::keys;
 use crate::state::rows::{self, DrainRateRow, QueuedRow, RequestRow, RequestStateRow, Rows};
 use proto::ids::{SessionId, SiteId, TeamId};
 use proto::model::desk::Hours;
+use proto::model::reader::Reader;
 use proto::peer::{QueuedPosition, Waiting};
 use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;
@@ -218,10 +220,17 @@ impl Shard {
     /// The first conversations in a site's queue, by precedence and then by age, and the length of the whole queue.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn waiting(&self, rows: &dyn Rows, site: SiteId, limit: usize) -> Result<(Vec<Waiting>, u64), ApplyError> {
+    pub fn waiting(
+        &self,
+        rows: &dyn Rows,
+        reader: impl Into<Reader>,
+        limit: usize,
+    ) -> Result<(Vec<Waiting>, u64), ApplyError> {
+        let reader: Reader = reader.into();
+        let site = reader.site();
         self.read_desk(rows, site, |desk| {
             let mut first: BTreeMap<(Precedence, u64), (TeamId, QueuedRow)> = BTreeMap::new();
-            for (number, lane) in &desk.lanes {
+            for (number, lane) in desk.lanes.iter().filter_map(|lane| Guarded::listed(site, lane).open(&reader)) {
                 let key = |ticket| (lane.need.precedence(self.work.version), ticket);
                 // If the list is full, skip a lane whose oldest ticket sorts after its end.
                 if first.len() >= limit && first.keys().next_back().is_none_or(|last| *last < key(lane.waiting.front)) {

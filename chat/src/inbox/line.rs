@@ -17,6 +17,7 @@ use proto::client::InboxLine;
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{DetailName, Event, EventBody, Party};
 use proto::model::action::{Act, Whose};
+use proto::model::reader::Reader;
 use proto::model::ticket::SPAM;
 use proto::peer::search::{SaidBy, Standing};
 use std::collections::BTreeMap;
@@ -81,10 +82,9 @@ impl EarlierMessages {
 }
 
 impl Shard {
-    /// The caller must have checked the session's site.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn list_details(&self, rows: &dyn Rows, id: SessionId) -> Result<ListDetails, ApplyError> {
+    pub(crate) fn list_details(&self, rows: &dyn Rows, id: SessionId) -> Result<ListDetails, ApplyError> {
         let details = |session: &Session| -> Result<ListDetails, ApplyError> {
             let mailbox = session.mailbox().map(str::to_owned);
             let is_closed = session.open.is_none();
@@ -132,7 +132,7 @@ impl Shard {
             let line = line(&self.work, rows, id, session, entry.row)?;
             Ok(Some(ListedConversation { line, last_seq: session.log.head() }))
         };
-        self.with_session(rows, id, describe)?.unwrap_or(Ok(None))
+        self.with_visible_session(rows, filter.reader, id, describe)?.unwrap_or(Ok(None))
     }
 
     fn earlier_conversation(
@@ -159,27 +159,30 @@ impl Shard {
     /// Returns a conversation's summary for lists, or `None` if the session is not in any list.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn inbox_summary(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<InboxLine>, ApplyError> {
+    pub(crate) fn inbox_summary(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<InboxLine>, ApplyError> {
         let line =
             |session: &Session| session.listed_row().map(|row| line(&self.work, rows, id, session, row)).transpose();
         self.with_session(rows, id, line)?.unwrap_or(Ok(None))
     }
 
-    /// Returns the summary of any session of a site, even if the visitor has not written yet. Returns `None` if the
+    /// Returns the summary of any visible session, even if the visitor has not written yet. Returns `None` if the
     /// session does not exist or was merged into another one.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn session_summary(
         &self,
         rows: &dyn Rows,
-        site: SiteId,
+        reader: impl Into<Reader>,
         id: SessionId,
     ) -> Result<Option<InboxLine>, ApplyError> {
         let line = |session: &Session| {
-            let is_visible = session.site == site && session.merged_into.is_none();
-            is_visible.then(|| line(&self.work, rows, id, session, session.current_row())).transpose()
+            session
+                .merged_into
+                .is_none()
+                .then(|| line(&self.work, rows, id, session, session.current_row()))
+                .transpose()
         };
-        self.with_session(rows, id, line)?.unwrap_or(Ok(None))
+        self.with_visible_session(rows, reader.into(), id, line)?.unwrap_or(Ok(None))
     }
 
     /// Returns what a session's summary lacks because its visitor has signed in, if anything.

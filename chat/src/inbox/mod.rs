@@ -13,6 +13,7 @@ mod sla;
 pub(crate) mod summaries;
 mod summary;
 
+use crate::access::Guarded;
 use crate::apply::Shard;
 use crate::limits::INBOX_SCAN_MAX;
 use crate::outcome::ApplyError;
@@ -25,6 +26,7 @@ use open_rows::OpenRows;
 use proto::client::SlaClock;
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
 use proto::model::desk::Channel;
+use proto::model::reader::Reader;
 use proto::model::sla::SiteSla;
 use proto::peer::search::Standing;
 use site_rows::{CountKey, OpenRow, SiteRows};
@@ -35,7 +37,8 @@ use summaries::Scanner;
 /// Selects conversations. A filter that is empty or `None` matches everything.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InboxFilter {
-    pub site: SiteId,
+    /// Selects the site, and what the reader may see of it.
+    pub reader: Reader,
     pub standings: Vec<Standing>,
     /// Lists customers who never had a conversation instead. Their state is closed.
     pub contacts: bool,
@@ -128,10 +131,10 @@ fn has_folded_terms(folded_text: &str, folded_terms: &[String]) -> bool {
 }
 
 impl InboxFilter {
-    /// Selects all conversations of a site.
-    pub fn all(site: SiteId) -> InboxFilter {
+    /// Selects all conversations that a reader may see.
+    pub fn all(reader: impl Into<Reader>) -> InboxFilter {
         InboxFilter {
-            site,
+            reader: reader.into(),
             standings: Vec::new(),
             contacts: false,
             agent: None,
@@ -175,6 +178,7 @@ impl InboxFilter {
     }
 
     pub(crate) fn matches(&self, entry: &InboxEntry) -> bool {
+        let Some(entry) = Guarded::listed(self.reader.site(), entry).open(&self.reader) else { return false };
         (self.mailbox.is_none() || self.mailbox == entry.mailbox)
             && (!self.waiting_for_customer || entry.is_waiting_for_customer)
             && self.matches_row(&entry.row)
@@ -422,7 +426,7 @@ impl InboxReader {
         Ok(found)
     }
 
-    /// Counts a site's open conversations by state, agent, team, channel and mailbox.
+    /// Counts the open conversations that everyone in the site may see, by state, agent, team, channel and mailbox.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn counts(&self, rows: &dyn Rows) -> Result<Vec<InboxCount>, ApplyError> {
@@ -431,7 +435,8 @@ impl InboxReader {
         let added = self.unwritten_open().map(|open| (open.entry, 1));
         let removed = self.outdated(&stored).map(|row| (&row.entry, -1));
         let mut counts: BTreeMap<CountKey<'_>, InboxCount> = BTreeMap::new();
-        for (entry, change) in groups.chain(added).chain(removed) {
+        let shared = InboxFilter::all(self.site);
+        for (entry, change) in groups.chain(added).chain(removed).filter(|(entry, _)| shared.matches(entry)) {
             let InboxRow { standing, agent, team, channel, .. } = entry.row;
             let zero = || {
                 let mailbox = entry.mailbox.clone();

@@ -8,17 +8,19 @@ use crate::reports::tenure::{self, Tenure};
 use crate::state::rows::{InboxRow, Rows, StatsRow};
 use proto::client::{SlaClock, SlaCounts, SlaState, SlaTarget};
 use proto::ids::SessionId;
+use proto::model::reader::Reader;
 use proto::peer::search::Standing;
 
 impl InboxReader {
     /// Returns the conversations of a site that are in this SLA state at `now_ms`, in no order.
+    #[expect(clippy::disallowed_methods, reason = "a report's totals include every conversation")]
     pub(crate) fn in_sla_state(
         &self,
         rows: &dyn Rows,
         sla: (SlaState, u64),
     ) -> Result<Vec<(SessionId, InboxEntry, SlaClock)>, ApplyError> {
         let mut found = Vec::new();
-        let all = InboxFilter::all(self.site);
+        let all = InboxFilter::all(Reader::system(Some(self.site)));
         self.for_each_late(rows, &all, sla, &mut |open, clock| found.push((open.session, open.entry.clone(), clock)))?;
         Ok(found)
     }

@@ -136,7 +136,7 @@ impl Scanner {
         visit: Visit<'_>,
     ) -> Result<(), ApplyError> {
         let section = if filter.contacts { Dated::Contact } else { Dated::Closed };
-        let stored = ListRows { rows, site: filter.site, section };
+        let stored = ListRows { rows, site: filter.reader.site(), section };
         let wanted = Hashes::of_filter(filter);
         if wanted.is_empty() {
             return stored.read(from..DatedKey::END, visit).map(drop);

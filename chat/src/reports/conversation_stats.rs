@@ -13,9 +13,10 @@ use crate::session::{self, Session};
 use crate::state::cache::DirtyState;
 use crate::state::keys;
 use crate::state::rows::{self, BotRow, Changes, DurationsRow, OpenRow, RatedRow, Rows, StatsRow};
-use proto::ids::{AgentId, SessionId, SiteId, TeamId};
+use proto::ids::{AgentId, SessionId, TeamId};
 use proto::log::command::{Mail, Party};
 use proto::model::desk::RoutingRequest;
+use proto::model::reader::Reader;
 use proto::model::ticket::SPAM;
 use proto::peer::report::ConversationTimes;
 use proto::version::Feature;
@@ -529,9 +530,9 @@ impl Shard {
     pub fn conversation_times(
         &self,
         rows: &dyn Rows,
-        site: SiteId,
+        reader: impl Into<Reader>,
         id: SessionId,
     ) -> Result<Option<ConversationTimes>, ApplyError> {
-        Ok(self.with_session(rows, id, |session| session.times().filter(|_| session.site == site))?.flatten())
+        Ok(self.with_visible_session(rows, reader.into(), id, |session| session.times())?.flatten())
     }
 }

@@ -159,7 +159,7 @@ impl Shard {
     /// trigger applies.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn rule_context(
+    pub(crate) fn rule_context(
         &self,
         rows: &dyn Rows,
         id: SessionId,
@@ -176,7 +176,7 @@ impl Shard {
     /// The seqs of the anchors among the last `count` events of a session, newest first.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn recent_anchors(
+    pub(crate) fn recent_anchors(
         &self,
         rows: &dyn Rows,
         id: SessionId,

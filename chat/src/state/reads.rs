@@ -205,7 +205,7 @@ impl Shard {
     /// Returns the state of a session, or `None` if it does not exist.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn session(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<SessionView>, ApplyError> {
+    pub(crate) fn session(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<SessionView>, ApplyError> {
         self.with_session(rows, id, |session| SessionView {
             site: session.site,
             visitor: session.visitor,

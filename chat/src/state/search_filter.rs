@@ -10,6 +10,7 @@ use crate::state::rows::{Rows, SessionRow};
 use crate::state::session_scan::standing;
 use crate::text::is_same;
 use proto::ids::SessionId;
+use proto::model::reader::Reader;
 use proto::peer::search::{SearchRequest, Standing};
 
 impl Shard {
@@ -24,12 +25,13 @@ impl Shard {
         Some(sessions)
     }
 
-    /// Returns the state of a session of the request's site, if it matches the request's conversation filters.
+    /// Returns the state of a session that the reader may see, if it matches the request's conversation filters.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn searched_session(
         &self,
         rows: &dyn Rows,
+        reader: Reader,
         id: SessionId,
         request: &SearchRequest,
     ) -> Result<Option<SessionView>, ApplyError> {
@@ -40,7 +42,11 @@ impl Shard {
             }
         }
         let matches = |session: &Session| is_match(session, request);
-        if self.with_session(rows, id, matches)? == Some(true) { self.session(rows, id) } else { Ok(None) }
+        if self.with_visible_session(rows, reader, id, matches)? == Some(true) {
+            self.session(rows, id)
+        } else {
+            Ok(None)
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Lists the sessions of a shard page by page.
 //! Invariant: a page reads a limited number of sessions, and a session in memory takes precedence over its row.
 
+use crate::access::Guarded;
 use crate::apply::Shard;
 use crate::outcome::ApplyError;
 use crate::session::Session;
@@ -23,6 +24,8 @@ pub struct SessionSummary {
     pub standing: Standing,
     /// The agent of the open conversation, or of the last one.
     pub agent: Option<AgentId>,
+    /// Opens for those who may see the session.
+    pub guard: Guarded<()>,
 }
 
 impl SessionSummary {
@@ -100,6 +103,7 @@ impl Shard {
                 erased: session.erased,
                 standing: session.standing(),
                 agent: session.open.map_or(session.last_agent, |open| open.agent),
+                guard: Guarded::of_session(*id, session, ()),
             };
             found.insert(*id, summary);
         }
@@ -121,5 +125,6 @@ fn summary_from_row(id: SessionId, row: &SessionRow) -> SessionSummary {
         erased: row.erased,
         standing: standing(row.open),
         agent: row.open.map_or(row.last_agent, |open| open.agent),
+        guard: Guarded::of_session(id, row, ()),
     }
 }

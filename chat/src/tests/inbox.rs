@@ -7,11 +7,12 @@ use proto::client::InboxLine;
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{Command, Party};
 use proto::model::action::{Act, Whose};
+use proto::model::reader::Reader;
 use proto::peer::report::{ReportKind, ReportRequest};
 use proto::peer::search::{SaidBy, Standing};
 
 pub(super) const ALL: InboxFilter = InboxFilter {
-    site: SITE,
+    reader: Reader::agent(SITE, AgentId(1)),
     standings: Vec::new(),
     contacts: false,
     agent: None,
@@ -34,7 +35,8 @@ fn filter(standings: &[Standing]) -> InboxFilter {
 pub(super) fn list(world: &World, filter: &InboxFilter, order: InboxOrder, limit: usize) -> Vec<u128> {
     let (mut found, mut after) = (Vec::new(), None::<InboxPosition>);
     loop {
-        let page = world.shard.inbox_reader(filter.site).page(&world.rows, filter, order, after, limit).unwrap();
+        let page =
+            world.shard.inbox_reader(filter.reader.site()).page(&world.rows, filter, order, after, limit).unwrap();
         assert!(page.positions.len() <= limit && page.next.is_none_or(|next| after.is_none_or(|after| next > after)));
         found.extend(page.positions.iter().map(|position| position.session.0));
         match page.next {
@@ -378,7 +380,7 @@ proptest! {
             world.apply(close(id, Party::System));
         }
         world.checkpoint_and_evict();
-        let page = world.shard.inbox_reader(ALL.site).page(&world.rows, &ALL, InboxOrder::Activity, None, limit).unwrap();
+        let page = world.shard.inbox_reader(SITE).page(&world.rows, &ALL, InboxOrder::Activity, None, limit).unwrap();
         let newest: Vec<u128> = (0..count).rev().take(limit).collect();
         prop_assert_eq!(page.positions.iter().map(|position| position.session.0).collect::<Vec<_>>(), newest);
         prop_assert_eq!(page.next.is_some(), count > limit as u128);

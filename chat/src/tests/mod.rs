@@ -1,6 +1,7 @@
 //! The crate's tests and their shared helpers.
 //! Invariant: every random case can be reproduced from its seed.
 
+mod access;
 mod acts;
 mod agent_access;
 mod archive;

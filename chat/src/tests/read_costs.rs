@@ -50,7 +50,9 @@ fn unfiltered() -> SearchRequest {
 
 fn search(world: &World, count: u128, request: &SearchRequest) -> Vec<u128> {
     (1..=count)
-        .filter(|id| world.shard.searched_session(&world.rows, session(*id), request).unwrap().is_some())
+        .filter(|id| {
+            world.shard.searched_session(&world.rows, request.site.into(), session(*id), request).unwrap().is_some()
+        })
         .collect()
 }
 

@@ -2,6 +2,8 @@
 //! Invariant: this runs after all erasures and merges were repeated, and before the outboxes are emptied.
 
 use super::{OfflineError, ShardBuilder};
+#[expect(clippy::disallowed_types, reason = "restoring a backup")]
+use chat::UnguardedReads;
 use proto::ids::{SessionId, ShardId};
 use proto::log::command::{Command, ErasedDetails, Mail, Target};
 use proto::model::ticket_move::TicketMessage;

@@ -3,6 +3,8 @@
 //! Invariant: nothing here gives anyone access that they did not have in the original cluster.
 
 use super::{Erasure, OfflineError, ShardBuilder};
+#[expect(clippy::disallowed_types, reason = "restoring a backup")]
+use chat::UnguardedReads;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Mail, Target};
 use proto::model::audit::has_customer_data;

@@ -5,6 +5,8 @@ use super::OfflineError;
 use crate::raft::state_machine::RowChanges;
 use crate::shard::TableRows;
 use chat::Reply;
+#[expect(clippy::disallowed_types, reason = "restoring a backup")]
+use chat::UnguardedReads;
 use proto::codec::{self, Frozen};
 use proto::ids::{SessionId, ShardId};
 use proto::log::command::{Batch, Command, Party};

@@ -2,6 +2,8 @@
 
 use super::*;
 use chat::HistoryRange;
+#[expect(clippy::disallowed_types, reason = "tests inspect the state")]
+use chat::UnguardedReads;
 use proto::ids::{ReplicaId, SiteId, VisitorId};
 use proto::log::command::EventBody;
 use storage::{RocksEngine, RocksOptions};

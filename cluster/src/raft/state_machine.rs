@@ -368,6 +368,8 @@ mod tests {
     use super::*;
     use crate::raft::types::{Data, log_id};
     use crate::shard::ShardMachine;
+    #[expect(clippy::disallowed_types, reason = "tests inspect the state")]
+    use chat::UnguardedReads;
     use proto::ids::{ReplicaId, SessionId, ShardId, SiteId, VisitorId};
     use proto::log::command::{Batch, Command};
 

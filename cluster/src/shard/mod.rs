@@ -29,11 +29,14 @@ pub use round::Round;
 use crate::hooks::Hooks;
 use crate::raft::Group;
 use crate::router::{ReplyTo, Router};
+#[expect(clippy::disallowed_types, reason = "delivery: an injected bug pushes an event early")]
+use chat::UnguardedReads;
 use chat::{ApplyError, Effect, HistoryRange};
 use futures_util::future::BoxFuture;
 use proto::client::limits::HISTORY_BYTES_MAX;
 use proto::ids::{Epoch, NodeId, SessionId, ShardId};
 use proto::log::command::{Command, Event, EventBody};
+use proto::model::reader::Reader;
 use proto::peer::{Page, Refused, ShardReply};
 use proto::testing::failpoints::FailPoint;
 use proto::testing::mutants::Mutant;
@@ -246,19 +249,24 @@ impl Shard {
         self.machine.with_state(|state, _| state.feed_head())
     }
 
-    /// A linearizable page of a session's history.
-    pub async fn history(&self, session: SessionId, page: Page, limit: usize) -> ShardReply {
+    /// A linearizable page of the history of a session that the reader may see.
+    pub async fn history(&self, reader: Reader, session: SessionId, page: Page, limit: usize) -> ShardReply {
         let range = match page {
             Page::After(seq) => HistoryRange::After(seq),
             Page::Before(seq) => HistoryRange::Before(seq),
             Page::Latest => HistoryRange::Latest,
         };
-        let read =
-            self.read_with_archive(|state, rows| state.history(rows, session, range, limit, HISTORY_BYTES_MAX)).await;
-        match read {
+        let read = self.read_with_archive(|state, rows| {
+            let sessions = state.seen_by(reader);
+            match sessions.history(rows, session, range, limit, HISTORY_BYTES_MAX)? {
+                Some(page) => Ok(Ok(page)),
+                None => sessions.refusal(rows, session).map(Err),
+            }
+        });
+        match read.await {
             Err(reply) => reply,
-            Ok(None) => ShardReply::Refused(Refused::UnknownSession),
-            Ok(Some(page)) => ShardReply::History {
+            Ok(Err(refused)) => ShardReply::Refused(refused),
+            Ok(Ok(page)) => ShardReply::History {
                 events: page.events.iter().map(|event| event.as_ref().clone()).collect(),
                 head: page.head,
             },

@@ -25,11 +25,13 @@ use node_base::supervisor::supervise;
 use node_services::app::App;
 use node_services::extensions::NodeHost;
 use node_sockets::calls::meta::catch_up;
+use node_sockets::calls::shards::read_events;
 use parking_lot::Mutex;
 use proto::ids::{Epoch, SessionId};
-use proto::log::command::{Command, Event, Target};
+use proto::log::command::{Command, Event};
 use proto::model::channel::{ChannelChange, Download, FailureReason, QueuedSend};
-use proto::peer::{Page, ShardCall, ShardReply};
+use proto::model::reader::Reader;
+use proto::peer::{Page, ShardReply};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
@@ -278,7 +280,7 @@ impl Worker {
         let new_part = if is_timed { Part::timed } else { Part::new };
         let empty = new_part(self.session, &queued_send, Body::Text { text: String::new(), choices: Vec::new() });
         if let Some(seq) = quoted_seq(account.platform.spec(), work)
-            && let Some(quoted) = Box::pin(self.event_at(&host, work, seq)).await
+            && let Some(quoted) = Box::pin(self.event_at(work, seq)).await
             && let Some(text) = add_quote(account, &mut piece, &quoted)
         {
             let quote = Part { body: Body::Text { text, choices: Vec::new() }, ..empty.clone() };
@@ -331,12 +333,10 @@ impl Worker {
     }
 
     /// `None`: the event cannot be read. A reply does not wait for the archive because of its quote.
-    async fn event_at(&self, host: &NodeHost, work: &ChannelWork, seq: u64) -> Option<Event> {
+    #[expect(clippy::disallowed_methods, reason = "delivery to and from channels")]
+    async fn event_at(&self, work: &ChannelWork, seq: u64) -> Option<Event> {
         let (session, page) = (self.session, Page::After(seq.saturating_sub(1)));
-        let call = ShardCall::History { session, page, limit: 1, site: Some(work.site) };
-        let ShardReply::History { events, .. } = host.call(Target::Session(session), call).await.ok()? else {
-            return None;
-        };
+        let (events, _) = read_events(&self.app, Reader::system(Some(work.site)), session, page, 1).await.ok()?;
         events.into_iter().find(|event| event.seq == seq)
     }
 

@@ -48,6 +48,7 @@ use node_sockets::calls::sessions;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Party};
 use proto::model::channel::{ChannelChange, DEVICE, FailureReason};
+use proto::model::reader::Reader;
 use proto::peer::ShardReply;
 use smtp::Link;
 use std::sync::Arc;
@@ -59,13 +60,14 @@ const REFUSED_BYTES_MAX: usize = 14 << 10;
 /// its start.
 /// # Errors
 /// It is neither for one of the site's mailboxes nor for a chat. After a temporary error, deliver the email again.
+#[expect(clippy::disallowed_methods, reason = "delivery to and from channels")]
 pub async fn receive(app: &Data<App>, site: SiteId, raw: Bytes, size_limit: Option<usize>) -> Result<Arrival, Error> {
     let accounts = accounts::mailboxes(app, site);
     let (mut positions, mut email) = read_for(app, &accounts, raw.clone(), size_limit).await?;
     email.refusal = size_limit.map(|_| 413).or(email.refusal);
     // A reply that went through the cluster's mailer bounces to the mailer's address.
     if let Some(session) = email.bounced_session() {
-        match sessions::read_session(app, session).await.map_err(Error::from) {
+        match sessions::read_session(app, Reader::system(None), session).await.map_err(Error::from) {
             Ok(view) => {
                 let sender =
                     accounts.iter().position(|one| view.link.as_ref().is_some_and(|link| link.account == one.name));

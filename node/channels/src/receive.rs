@@ -11,6 +11,7 @@ use node_services::extensions::NodeHost;
 use node_sockets::calls::sessions;
 use proto::ids::SessionId;
 use proto::log::command::{Command, Party, Target};
+use proto::model::reader::Reader;
 use proto::peer::{ShardCall, ShardReply};
 use std::collections::BTreeSet;
 
@@ -110,6 +111,7 @@ fn ignore_refusal(error: Error) -> Result<(), Error> {
 }
 
 /// Answers a visitor who waits in the queue outside business hours, once until the site opens again.
+#[expect(clippy::disallowed_methods, reason = "delivery to and from channels")]
 async fn send_away_text(app: &Data<App>, account: &LiveAccount, session: SessionId) -> Result<(), Error> {
     let (host, site, text) = (NodeHost(app.clone()), account.site, account.settings.away_text.as_str());
     if text.is_empty() {
@@ -117,7 +119,7 @@ async fn send_away_text(app: &Data<App>, account: &LiveAccount, session: Session
     }
     let hours = host.call(Target::Desk(site), ShardCall::Hours { site }).await?;
     let ShardReply::Hours { closed: Some(opens_ms) } = hours else { return Ok(()) };
-    let view = sessions::read_session(app, session).await?;
+    let view = sessions::read_session(app, Reader::system(None), session).await?;
     // The sender of an unverified email may be forged.
     // A rating opens no conversation, so nobody is waiting.
     if view.conversation.is_none() || view.bot.is_some() || view.agent.is_some() || !view.identified {

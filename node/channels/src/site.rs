@@ -5,7 +5,7 @@ use channels::email::{MailServer, SentText, one_line};
 use lettre::Address;
 use node_base::http::problem::Problem;
 use node_services::app::App;
-use node_services::transcript::{DisplayNames, Line, Reader, lines, texts};
+use node_services::transcript::{DisplayNames, Line, Locale, lines, texts};
 use node_sockets::calls::meta::read_meta;
 use node_sockets::site::site_clock::SiteClock;
 use proto::ids::{SessionId, SiteId};
@@ -41,7 +41,7 @@ impl Site<'_> {
     }
 
     /// The messages among the events, under the names that a visitor sees.
-    pub(crate) fn lines(&self, events: &[Event], reader: &Reader, visitor: Option<&str>) -> Vec<Line> {
+    pub(crate) fn lines(&self, events: &[Event], reader: &Locale, visitor: Option<&str>) -> Vec<Line> {
         let mut lines = lines(events, false, names(&self.sender(), reader.texts.visitor));
         self.names.apply(&mut lines, &one_line(visitor.unwrap_or(reader.texts.visitor)));
         lines
@@ -84,7 +84,7 @@ pub fn sent_text(
     from: Option<&Address>,
     site: &Site<'_>,
     (session, events): (SessionId, &[Event]),
-    (reader, visitor): (&Reader, Option<&str>),
+    (reader, visitor): (&Locale, Option<&str>),
 ) -> SentText {
     let (name, mut paragraphs, mut subjects) = (site.sender(), texts::EARLIER.map(str::to_owned).to_vec(), Vec::new());
     for texts in texts::ALL {
@@ -94,14 +94,14 @@ pub fn sent_text(
             [texts.missed_intro, texts.answer, texts.open_chat, texts.unsubscribe, texts.cut].map(str::to_owned),
         );
     }
-    let mut add = |line: &Line, reader: &Reader, body: Option<String>| {
+    let mut add = |line: &Line, reader: &Locale, body: Option<String>| {
         let files: String = line.files.iter().map(|name| file_label(name)).collect();
         let (time, body) = (reader.time(line, site.clock), body.unwrap_or_else(|| reader.texts.recalled.to_owned()));
         paragraphs.push(format!("{} {time}\n{body}\n{files}", line.name));
     };
     site.lines(events, reader, visitor).iter().for_each(|line| add(line, reader, line.plain_text()));
     // Earlier releases used two languages, the site's name and clock, and agents' texts as they were typed.
-    for reader in [EmailLanguage::English, EmailLanguage::Chinese].map(|language| Reader::new(None, None, language)) {
+    for reader in [EmailLanguage::English, EmailLanguage::Chinese].map(|language| Locale::new(None, None, language)) {
         for line in lines(events, false, names(&name, reader.texts.visitor)) {
             add(&line, &reader, if line.bot.is_some() { line.plain_text() } else { line.text.clone() });
         }

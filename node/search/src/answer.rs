@@ -1,5 +1,5 @@
 //! Answers a search at the leader of a shard. The index returns candidates, and their texts are read from the shard.
-//! Invariant: a result belongs to the requesting site, and its text is the current one in the serving shard. So a
+//! Invariant: a result is one that the reader may see, and its text is the current one in the serving shard. So a
 //! recalled or erased text is never found, even if the index has not processed the change yet.
 
 use super::changes::{body_of, is_undone, with_file_names};
@@ -13,6 +13,7 @@ use cluster::shard::Shard;
 use proto::ids::SessionId;
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::Act;
+use proto::model::reader::Reader;
 use proto::peer::search::{SaidBy, SearchHit, SearchPage, SearchRequest};
 use proto::peer::{Refused, ShardReply};
 use std::collections::BTreeMap;
@@ -42,6 +43,7 @@ pub async fn answer(
     shard: &Arc<Shard>,
     searchable: Option<Arc<SearchableIndex>>,
     permits: &Semaphore,
+    reader: Reader,
     request: &SearchRequest,
 ) -> ShardReply {
     if shard.serving().is_none() {
@@ -84,8 +86,16 @@ pub async fn answer(
     drop(permit);
     let has_more = found.len() > candidates_max;
     let needs_bodies = wanted.as_ref().is_some_and(ParsedQuery::has_several_parts);
-    let mut page =
-        CandidateFilter { request, limit, needs_bodies, known: BTreeMap::new(), hits: Vec::new(), at: None, done: 0 };
+    let mut page = CandidateFilter {
+        reader,
+        request,
+        limit,
+        needs_bodies,
+        known: BTreeMap::new(),
+        hits: Vec::new(),
+        at: None,
+        done: 0,
+    };
     for slice in found[..found.len().min(candidates_max)].chunks(SLICE) {
         let read = shard.peek_skipping_lost(|state, rows| page.check_candidates(state, rows, slice)).await;
         match read {
@@ -154,6 +164,7 @@ fn failed(shard: &Shard, error: &dyn std::fmt::Display) -> ShardReply {
 
 /// Reads the candidates from the shard, and keeps those that still match.
 struct CandidateFilter<'a> {
+    reader: Reader,
     request: &'a SearchRequest,
     limit: usize,
     /// Whether headers can match together with their email's body.
@@ -203,12 +214,12 @@ impl CandidateFilter<'_> {
         let view = match self.known.get(&session) {
             Some(view) => view,
             None => {
-                let view = state.searched_session(rows, session, self.request)?;
+                let view = state.searched_session(rows, self.reader, session, self.request)?;
                 self.known.entry(session).or_insert(view)
             }
         };
         let Some(view) = view else { return Ok(None) };
-        let Some(event) = state.event(rows, session, found.text_seq)? else { return Ok(None) };
+        let Some(event) = state.seen_by(self.reader).event(rows, session, found.text_seq)? else { return Ok(None) };
         if let EventBody::Headers(email) = &event.body
             && (email.headers.is_cleared() || is_undone(state, rows, session, email)?)
         {
@@ -217,7 +228,8 @@ impl CandidateFilter<'_> {
         let Some((from, by, text)) = author_and_text(&event, found) else { return Ok(None) };
         // An edit leaves the files on its message.
         let is_edited = found.text_seq != found.place.seq;
-        let message = if is_edited { state.event(rows, session, found.place.seq)? } else { Some(event) };
+        let message =
+            if is_edited { state.seen_by(self.reader).event(rows, session, found.place.seq)? } else { Some(event) };
         let Some(message) = message else { return Ok(None) };
         let with_files = with_file_names(&text, &message.body);
         if with_files.is_empty() {

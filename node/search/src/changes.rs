@@ -2,6 +2,8 @@
 
 use super::index::{Change, IndexError};
 use super::schema::IndexedMessage;
+#[expect(clippy::disallowed_types, reason = "indexing")]
+use chat::UnguardedReads;
 use chat::limits::{EMAIL_PARTS_MAX, ERASE_EVENTS_MAX};
 use chat::{ApplyError, Rows};
 use cluster::shard::Shard;

@@ -9,6 +9,8 @@ use super::changes::{push_changes, unreadable};
 use super::index::{Change, Index, IndexError, Progress, Writer};
 use super::searchable::SearchableIndex;
 use crate::background_thread::{BackgroundThread, JobFailed};
+#[expect(clippy::disallowed_types, reason = "indexing")]
+use chat::UnguardedReads;
 use chat::limits::FEED_ENTRIES_RETAINED;
 use chat::{HistoryRange, SessionSummary, SessionsPage};
 use cluster::shard::Shard;

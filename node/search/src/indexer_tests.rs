@@ -8,6 +8,8 @@ use super::tests::{SITE, found};
 use crate::background_thread::BackgroundThread;
 use crate::indexer::{ReplicaIndexer, Turn};
 use crate::throttle::Load;
+#[expect(clippy::disallowed_types, reason = "tests inspect the state")]
+use chat::UnguardedReads;
 use chat::{Archived, HistoryRange, archived_range};
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;

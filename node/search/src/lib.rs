@@ -34,6 +34,7 @@ use node_base::node_handle::NodeHandle;
 use node_base::shedding::{Work, is_shed};
 use parking_lot::RwLock;
 use proto::ids::{ReplicaId, ShardId};
+use proto::model::reader::Reader;
 use proto::peer::ShardReply;
 use proto::peer::search::SearchRequest;
 use searchable::SearchableIndex;
@@ -95,13 +96,13 @@ impl Indexes {
     }
 
     /// Searches in a shard that this node leads.
-    pub async fn search(&self, shard: &Arc<Shard>, request: &SearchRequest) -> ShardReply {
+    pub async fn search(&self, shard: &Arc<Shard>, reader: Reader, request: &SearchRequest) -> ShardReply {
         let started = Instant::now();
         let searchable = self.of(shard);
         if let Some(searchable) = searchable.as_ref().filter(|_| shard.serving().is_some()) {
             searchable.refresh(&self.wake).await;
         }
-        let answer = answer::answer(shard, searchable, &self.permits, request).await;
+        let answer = answer::answer(shard, searchable, &self.permits, reader, request).await;
         metrics::histogram!("chat_search_seconds").record(started.elapsed().as_secs_f64());
         answer
     }

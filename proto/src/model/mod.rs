@@ -25,6 +25,7 @@ pub mod notice;
 pub mod open_thread;
 pub mod outbox;
 pub mod ownership;
+pub mod reader;
 pub mod resources;
 pub mod restore_record;
 pub mod sign_in;

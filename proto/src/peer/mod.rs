@@ -7,6 +7,7 @@ pub mod durations;
 pub mod feed;
 pub(crate) mod hello;
 pub(crate) mod push;
+pub(crate) mod read;
 pub(crate) mod refused;
 pub mod report;
 pub mod search;
@@ -19,6 +20,7 @@ use crate::model::bot::{BotDesk, ResourcePage};
 use crate::model::desk::SeatState;
 use crate::model::directory::{DirectoryAnswer, DirectoryQuery};
 use crate::model::email::Email;
+use crate::model::reader::Reader;
 use crate::model::resources::{Item, ItemKind};
 use crate::model::webhook::WebhookState;
 use crate::peer::feed::FeedPage;
@@ -28,6 +30,7 @@ use bincode::{Decode, Encode};
 
 pub use crate::peer::hello::{Hello, HelloReply};
 pub use crate::peer::push::{Push, Pushes};
+pub use crate::peer::read::ConversationRead;
 pub use crate::peer::refused::Refused;
 
 /// The first bytes of every connection between nodes. They let a node reject a stray HTTP client immediately.
@@ -276,6 +279,8 @@ pub enum ShardCall {
         site: SiteId,
         query: DirectoryQuery,
     },
+    /// Replaces the calls that `ConversationRead` names, and returns only what the reader may see. Since version 7.
+    Read(Box<(Reader, ConversationRead)>),
 }
 
 impl ShardCall {
@@ -288,6 +293,12 @@ impl ShardCall {
             | ShardCall::History { session, .. }
             | ShardCall::Typing { session, .. } => Some(Target::Session(*session)),
             ShardCall::AttachAgent { agent, .. } | ShardCall::DetachAgent { agent } => Some(Target::Agent(*agent)),
+            ShardCall::Read(read) => match read.1 {
+                ConversationRead::Attach { session, .. } | ConversationRead::History { session, .. } => {
+                    Some(Target::Session(session))
+                }
+                _ => None,
+            },
             _ => None,
         }
     }

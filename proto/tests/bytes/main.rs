@@ -33,6 +33,7 @@ mod meta;
 mod outbox;
 mod ownership;
 mod participants;
+mod readers;
 mod report;
 mod resources;
 mod round_trips;

@@ -405,6 +405,7 @@ fn shard_calls() -> Vec<(&'static str, ShardCall)> {
     calls.extend(resources::personal_calls());
     calls.extend(super::directory::calls());
     calls.push(super::participants::call());
+    calls.extend(super::readers::calls(&search::call().1));
     calls
 }
 

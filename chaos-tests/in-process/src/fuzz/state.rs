@@ -3,6 +3,8 @@
 //! The outcome of a command does not depend on checkpoints.
 
 use super::records::records;
+#[expect(clippy::disallowed_types, reason = "tests inspect the state")]
+use chat::UnguardedReads;
 use chat::fuzzing::{RowMap, write};
 use chat::{ApplyError, HistoryRange, Reconciliation, Shard};
 use cluster::meta::{GroupPlan, MetaState, missing_replicas, next_move, preferred_leaders, replicas_on};

@@ -1,6 +1,8 @@
 //! Reaches simulated nodes over TCP: one line of JSON for the request and one for the response.
 //! Invariant: every call returns or times out.
 
+#[expect(clippy::disallowed_types, reason = "tests inspect the state")]
+use chat::UnguardedReads;
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -2,6 +2,8 @@
 //! questions, but late, twice, and from any replica.
 //! Invariant: a worker keeps answering a pending question until its replica shows an answer or a handoff.
 
+#[expect(clippy::disallowed_types, reason = "tests inspect the state")]
+use chat::UnguardedReads;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;

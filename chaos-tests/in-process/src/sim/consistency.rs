@@ -2,6 +2,8 @@
 //! Invariant: every open conversation is with a bot, is queued, or is assigned. An assigned conversation is in its
 //! agent's list and counts toward that agent's load at the desk.
 
+#[expect(clippy::disallowed_types, reason = "tests inspect the state")]
+use chat::UnguardedReads;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -1,6 +1,8 @@
 //! Runs a worker on each machine that races the others to run the same automation rules on one imported message.
 //! Invariant: after any faults, each rule has run at most once, and its action was applied atomically with it.
 
+#[expect(clippy::disallowed_types, reason = "tests inspect the state")]
+use chat::UnguardedReads;
 use std::sync::Arc;
 use std::time::Duration;
 

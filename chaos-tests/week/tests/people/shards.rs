@@ -1,6 +1,8 @@
 //! Three real shards without Raft. After each command, mail between them may arrive or wait, and the shard may write a
 //! checkpoint, evict its objects or restart.
 
+#[expect(clippy::disallowed_types, reason = "tests inspect the state")]
+use chat::UnguardedReads;
 use chat::fuzzing::{RowMap, write};
 use chat::{ApplyError, HistoryRange, Reply, Shard};
 use fastrand::Rng;

@@ -6,6 +6,8 @@ use crate::shards::Shards;
 use channels::Account;
 use channels::email::{self, Arrival, Incoming};
 use channels::testing::{Fixture, ready};
+#[expect(clippy::disallowed_types, reason = "tests inspect the state")]
+use chat::UnguardedReads;
 use chat::{IDENTITY_DEVICE, Reply, SessionView};
 use proto::ids::{AgentId, SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, EventBody, Party, Target};

@@ -2,6 +2,8 @@
 
 use crate::site::{DETAIL, SITE, Site};
 use channels::testing::ready;
+#[expect(clippy::disallowed_types, reason = "tests inspect the state")]
+use chat::UnguardedReads;
 use chat::automation::{Rule, RulePass, RuleSite};
 use host::Host;
 use proto::ids::{AgentId, SessionId};

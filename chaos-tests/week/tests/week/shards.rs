@@ -1,6 +1,8 @@
 //! Three real shards without Raft, with a clock that jumps. Mail between them is delayed, commands are repeated, and
 //! shards restart from their rows.
 
+#[expect(clippy::disallowed_types, reason = "tests inspect the state")]
+use chat::UnguardedReads;
 use chat::fuzzing::{RowMap, write};
 use chat::{ApplyError, Effect, HistoryRange, Reply, Shard};
 use fastrand::Rng;

@@ -5,6 +5,8 @@ use channels::email::{self, Arrival, Incoming};
 use channels::inbound::{self, Outcome};
 use channels::testing::{Fixture, ready};
 use channels::{Account, Content, InboundEvent, Sender};
+#[expect(clippy::disallowed_types, reason = "tests inspect the state")]
+use chat::UnguardedReads;
 use chat::retention::ActivitySource;
 use chat::{Audience, NumberKey, Reply, SessionView, Ticket};
 use host::Host;

@@ -1,6 +1,7 @@
 //! Keeps an email that was filtered out in a session of its own, and lists such sessions and spam.
 //! Invariant: a filtered session has no conversation, and no message of its sender.
 
+use crate::access::Guarded;
 use crate::apply::Shard;
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::{self, Session};
@@ -8,6 +9,7 @@ use crate::state::keys::{self, Dated};
 use crate::state::rows::Rows;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
+use proto::model::reader::Reader;
 use proto::model::thread::{EmailState, Filtered, FilteredEmail, FilteredLine, HeadersEvent};
 use proto::model::ticket::SPAM;
 use std::cmp::Reverse;
@@ -92,11 +94,11 @@ impl Shard {
     pub fn filtered_emails(
         &self,
         rows: &dyn Rows,
-        site: SiteId,
+        reader: impl Into<Reader>,
         after: Option<(u64, SessionId)>,
         limit: usize,
     ) -> Result<Vec<FilteredLine>, ApplyError> {
-        self.dated_lines(rows, (site, Dated::Filtered), after, limit)
+        self.dated_lines(rows, (reader.into(), Dated::Filtered), after, limit)
     }
 
     /// Like [`Shard::filtered_emails`], for the conversations that are marked as spam. They never expire from this list,
@@ -106,11 +108,11 @@ impl Shard {
     pub fn spam_lines(
         &self,
         rows: &dyn Rows,
-        site: SiteId,
+        reader: impl Into<Reader>,
         after: Option<(u64, SessionId)>,
         limit: usize,
     ) -> Result<Vec<FilteredLine>, ApplyError> {
-        let mut lines = self.dated_lines(rows, (site, Dated::Spam), after, limit)?;
+        let mut lines = self.dated_lines(rows, (reader.into(), Dated::Spam), after, limit)?;
         for line in &mut lines {
             line.preview = self.inbox_summary(rows, line.session)?.map(|summary| summary.text).unwrap_or_default();
         }
@@ -120,13 +122,15 @@ impl Shard {
     fn dated_lines(
         &self,
         rows: &dyn Rows,
-        (site, section): (SiteId, Dated),
+        (reader, section): (Reader, Dated),
         after: Option<(u64, SessionId)>,
         limit: usize,
     ) -> Result<Vec<FilteredLine>, ApplyError> {
-        let line_of = |session: &Session, id: SessionId| match section {
-            Dated::Spam => Ok(session.spam_line(id)),
-            _ => session.filtered_line(rows, id),
+        let site = reader.site();
+        let line_of = |session: &Session, id: SessionId| match Guarded::of_session(id, session, session).open(&reader) {
+            Some(session) if matches!(section, Dated::Spam) => Ok(session.spam_line(id)),
+            Some(session) => session.filtered_line(rows, id),
+            None => Ok(None),
         };
         let (mut unwritten, mut lines) = (BTreeSet::new(), Vec::<FilteredLine>::new());
         for (id, session) in self.sessions.unwritten().filter(|(_, session)| session.site == site) {
@@ -135,8 +139,10 @@ impl Shard {
         }
         let from = after.map(|(at_ms, session)| keys::inbox_dated(site, section, at_ms, session));
         let mut stored = Vec::new();
+        // A session that cannot be read is kept, so that reading its line reports the error.
+        let is_hidden = |id: &SessionId| self.seen_by(reader).is_hidden(rows, *id).unwrap_or(false);
         rows.scan(&keys::inbox_dated_all(site, section), from.as_deref(), false, &mut |key, _| {
-            stored.extend(keys::last_session(key).filter(|id| !unwritten.contains(id)));
+            stored.extend(keys::last_session(key).filter(|id| !unwritten.contains(id) && !is_hidden(id)));
             // The first row may be that of `after`.
             stored.len() <= limit
         })?;

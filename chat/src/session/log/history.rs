@@ -135,7 +135,7 @@ impl Shard {
     /// does not exist.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn history(
+    pub(crate) fn history(
         &self,
         rows: &dyn Rows,
         session: SessionId,

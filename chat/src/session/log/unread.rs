@@ -28,7 +28,7 @@ impl Shard {
     /// Returns the unread replies, unless there is a newer reply than the one at `seq`.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn unread_replies(
+    pub(crate) fn unread_replies(
         &self,
         rows: &dyn Rows,
         id: SessionId,

@@ -23,7 +23,7 @@ impl Shard {
     /// `None`: the session has no conversation, or there are no numbers yet.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn latest_conversation(
+    pub(crate) fn latest_conversation(
         &self,
         rows: &dyn Rows,
         id: SessionId,

@@ -278,12 +278,12 @@ impl PastConversationReader {
         limit: usize,
     ) -> Result<(Vec<PastConversationRow>, Option<PastPosition>), ApplyError> {
         let newest = (Reverse(filter.to_ms.unwrap_or(u64::MAX)), SessionId(0), 0);
-        let first = keys::past_by_time(filter.site, after.map_or(newest, |after| after.max(newest)));
+        let first = keys::past_by_time(filter.reader.site(), after.map_or(newest, |after| after.max(newest)));
         let is_wanted = |row: &PastConversationRow| Some(row.position()) > after && filter.matches(&row.entry);
         let mut found = Vec::new();
         let mut scanned = 0;
         let mut stopped = None;
-        scan(rows, &keys::past_of_site(filter.site), Some(&first), |row| {
+        scan(rows, &keys::past_of_site(filter.reader.site()), Some(&first), |row| {
             let position = row.position();
             if filter.from_ms.is_some_and(|from_ms| row.entry.row.last_ms < from_ms) {
                 return false;

@@ -15,6 +15,7 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::{Act, Whose};
 use proto::model::desk::Channel;
+use proto::model::reader::Reader;
 use proto::model::ticket::{PRIORITY, Priority, SPAM, STATUS, TicketChange, UNDELIVERED, UNREAD, WAITING};
 
 /// The device name on the events that record a change of a ticket field.
@@ -51,12 +52,17 @@ impl Shard {
     /// Returns `None` if the session is neither in the site's conversation lists nor merged into another one.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn ticket(&self, rows: &dyn Rows, site: SiteId, id: SessionId) -> Result<Option<Ticket>, ApplyError> {
+    pub fn ticket(
+        &self,
+        rows: &dyn Rows,
+        reader: impl Into<Reader>,
+        id: SessionId,
+    ) -> Result<Option<Ticket>, ApplyError> {
         let is_unsubscribed = self.emails.settings(rows, id)?.preferences.unsubscribed;
         let ticket = |session: &Session| {
             // A merged session has left the lists, but its number must still lead somewhere.
             let has_moved = session.merged_into.is_some() && session.conversations > 0 && !session.is_forgotten();
-            (session.site == site && (has_moved || session.inbox_row().is_some())).then(|| Ticket {
+            (has_moved || session.inbox_row().is_some()).then(|| Ticket {
                 conversation: session.conversations,
                 subject: session.subject().map(str::to_owned),
                 priority: session.priority(),
@@ -74,7 +80,7 @@ impl Shard {
                 undelivered: session.undelivered().map(str::to_owned),
             })
         };
-        Ok(self.with_session(rows, id, ticket)?.flatten())
+        Ok(self.with_visible_session(rows, reader.into(), id, ticket)?.flatten())
     }
 
     /// Applies `Command::Ticket`.

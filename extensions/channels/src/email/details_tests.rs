@@ -2,6 +2,8 @@
 
 use super::*;
 use crate::email::mime::Part;
+#[expect(clippy::disallowed_types, reason = "tests inspect the state")]
+use chat::UnguardedReads;
 use proto::model::channel::{Delivery, FailureReason};
 use proto::model::email::EmailChange;
 use proto::model::thread::{EmailAddress, EmailPart};

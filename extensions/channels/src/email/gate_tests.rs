@@ -3,6 +3,8 @@
 use super::*;
 use crate::Failure;
 use crate::gate::{self, Decision, Queue};
+#[expect(clippy::disallowed_types, reason = "tests inspect the state")]
+use chat::UnguardedReads;
 use chat::automation::{Rule, RuleSite};
 use proto::ids::AgentId;
 use proto::model::automation::{AutomationTrigger, RuleAction, RuleRun};

@@ -3,6 +3,8 @@
 use super::*;
 use crate::email::placement::read_pins;
 use crate::email::{Submission, TicketIntake, change_customer};
+#[expect(clippy::disallowed_types, reason = "tests inspect the state")]
+use chat::UnguardedReads;
 use chat::{Ticket, Turn};
 use proto::ids::VisitorId;
 use proto::model::action::{Act, Whose};

@@ -3,6 +3,8 @@
 use super::*;
 use crate::email::backlog::{OldEmail, open_own_thread, unanswered_threads};
 use crate::email::{FileSource, accept_sent, linked_addresses, move_email, refresh_linked};
+#[expect(clippy::disallowed_types, reason = "tests inspect the state")]
+use chat::UnguardedReads;
 use chat::{Audience, Turn};
 use proto::client::InboxLine;
 use proto::ids::{AgentId, BotId};

@@ -1,5 +1,7 @@
 //! A host for tests that applies commands to a real shard, and can fail like a node that dies.
 
+#[expect(clippy::disallowed_types, reason = "tests inspect the state")]
+use chat::UnguardedReads;
 use chat::fuzzing::RowMap;
 use chat::{Archived, HistoryRange, Rejection, Reply, Shard, WithObjects};
 use host::{Error, FakeHost, FetchError, File, Host, Request, Response, Takeover, Visitor};

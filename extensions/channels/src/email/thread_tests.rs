@@ -6,6 +6,8 @@ use crate::email::placement::{pin_of, put_pin, thread_visitor};
 use crate::email::shard_host::ShardHost;
 use crate::email::{Batch, address, start_thread};
 use crate::testing::{Fixture, ready};
+#[expect(clippy::disallowed_types, reason = "tests inspect the state")]
+use chat::UnguardedReads;
 use proto::ids::ShardId;
 use proto::log::command::{EventBody, Mail};
 use proto::model::action::Act;

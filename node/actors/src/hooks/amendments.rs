@@ -2,6 +2,8 @@
 //! produces an event, which the shard's leader passes to this module.
 
 use chat::Effect;
+#[expect(clippy::disallowed_types, reason = "backups: it records changes that a restore repeats")]
+use chat::UnguardedReads;
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;

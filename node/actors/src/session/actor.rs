@@ -3,6 +3,8 @@
 
 use super::encryption::EncryptionGate;
 use super::facts::FactWrites;
+#[expect(clippy::disallowed_types, reason = "delivery: it checks a write, and returns nothing that it reads")]
+use chat::UnguardedReads;
 use cluster::node::ClusterNode;
 use cluster::router::{ReplyGuard, ReplyTo};
 use cluster::shard::Shard;
@@ -13,7 +15,8 @@ use node_sockets::push::Subscribers;
 use node_sockets::site::label_names::with_conversation_spelling;
 use proto::ids::{NodeId, SessionId};
 use proto::log::command::{Command, Party, TokenHash};
-use proto::peer::{Page, Pushes, Refused, SessionState, ShardCall, ShardReply};
+use proto::model::reader::Reader;
+use proto::peer::{ConversationRead, Pushes, Refused, SessionState, ShardCall, ShardReply};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Weak};
@@ -189,20 +192,22 @@ impl SessionActorState {
                 }
                 reply.send(ShardReply::Done);
             }
-            ShardCall::Attach { token, after, .. } => {
-                let (context, token, after) = (context.clone(), *token, *after);
-                self.read(reply, permit, async move { attach(&context, caller, token, after).await });
-            }
-            ShardCall::History { page, limit, site, .. } => {
-                let (context, page, limit, site) = (context.clone(), *page, *limit as usize, *site);
-                self.read(reply, permit, async move {
-                    #[cfg(test)]
-                    super::tests::panic_on_test_call(&call, super::tests::PanicStage::Read);
-                    history(&context, page, limit, site).await
-                });
-            }
-            // Other calls are not for a session.
-            _ => reply.send(ShardReply::Unknown),
+            _ => match call.conversation_read() {
+                Some((reader, ConversationRead::Attach { token, after, .. })) => {
+                    let context = context.clone();
+                    self.read(reply, permit, async move { attach(&context, caller, reader, token, after).await });
+                }
+                Some((reader, ConversationRead::History { session, page, limit })) => {
+                    let shard = context.shard.clone();
+                    self.read(reply, permit, async move {
+                        #[cfg(test)]
+                        super::tests::panic_on_test_call(&call, super::tests::PanicStage::Read);
+                        shard.history(reader, session, page, limit as usize).await
+                    });
+                }
+                // Other calls are not for a session.
+                _ => reply.send(ShardReply::Unknown),
+            },
         }
     }
 
@@ -239,21 +244,10 @@ fn can_send_typing(context: &SessionArguments, party: Party) -> bool {
     }
 }
 
-async fn history(context: &SessionArguments, page: Page, limit: usize, site: Option<proto::ids::SiteId>) -> ShardReply {
-    if let Some(site) = site {
-        let view = context.shard.peek(|state, rows| state.session(rows, context.session));
-        match view {
-            Ok(Some(view)) if view.site != site => return ShardReply::Refused(Refused::NotYours),
-            Ok(_) => {}
-            Err(error) => return context.shard.halt(&error.to_string()),
-        }
-    }
-    context.shard.history(context.session, page, limit).await
-}
-
 async fn attach(
     context: &SessionArguments,
     caller: NodeId,
+    reader: Reader,
     token: Option<TokenHash>,
     after: Option<u64>,
 ) -> ShardReply {
@@ -270,8 +264,9 @@ async fn attach(
         }
     }
     let read = |state: &mut chat::Shard, rows: &dyn chat::Rows| {
-        let Some(view) = state.session(rows, session)? else {
-            return Ok(ShardReply::Refused(Refused::UnknownSession));
+        let sessions = state.seen_by(reader);
+        let Some(view) = sessions.session(rows, session)? else {
+            return sessions.refusal(rows, session).map(ShardReply::Refused);
         };
         if token
             .is_some_and(|token| !view.tokens.iter().any(|known| node_base::util::secrets::same_hash(known, &token)))
@@ -289,7 +284,7 @@ async fn attach(
         let after = after.unwrap_or(open_from - 1).min(view.head);
         let range = chat::HistoryRange::After(after);
         // Live messages never wait for the archive: a client that lacks archived events asks for them.
-        let page = match state.history(rows, session, range, ATTACH_EVENTS_MAX, ATTACH_BYTES_MAX) {
+        let page = match sessions.history(rows, session, range, ATTACH_EVENTS_MAX, ATTACH_BYTES_MAX) {
             Err(chat::ApplyError::Archived(_)) => None,
             page => page?,
         };

@@ -3,6 +3,8 @@
 //! the state once per actor.
 
 use super::actor::SessionArguments;
+#[expect(clippy::disallowed_types, reason = "delivery: it checks a write, and returns nothing that it reads")]
+use chat::UnguardedReads;
 use chat::admission::{Message, Scope};
 use cluster::router::ReplyTo;
 use proto::ids::SiteId;

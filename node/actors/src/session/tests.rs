@@ -1,6 +1,8 @@
 //! Tests that a fault in one session does not affect the others. The actors run on a cluster of one node.
 
 use crate::test_node;
+#[expect(clippy::disallowed_types, reason = "tests inspect the state")]
+use chat::UnguardedReads;
 use cluster::node::ClusterNode;
 use cluster::router::ReplyTo;
 use proto::ids::{SessionId, ShardId, SiteId, VisitorId};

@@ -13,11 +13,12 @@ use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_sockets::calls::ask::{ask, leader_of};
-use node_sockets::calls::shards::call_shard;
+use node_sockets::calls::shards::read_shard;
 use parking_lot::Mutex;
 use proto::ids::{META_SHARD, NodeId, SessionId, ShardId};
 use proto::log::command::{Role, Target};
-use proto::peer::{Page, Refused, ShardCall, ShardReply};
+use proto::model::reader::Reader;
+use proto::peer::{ConversationRead, Page, Refused, ShardReply};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -223,14 +224,15 @@ async fn run(app: Data<App>, shared: Data<Shared>, body: Json<DrillBody>) -> Ans
     Ok(Json(report))
 }
 
+#[expect(clippy::disallowed_methods, reason = "the operator's admin API")]
 async fn watch(app: &App, shard: ShardId, until: Instant) -> ShardImpact {
     let current_leader = || app.cluster.router.notified_leader(shard);
     let before = current_leader();
     let session = probe_session(app, shard);
     let (mut answered, mut unanswered, mut gap, mut last) = (0, 0, Duration::ZERO, Instant::now());
     while Instant::now() < until {
-        let probe = ShardCall::History { session, page: Page::Latest, limit: 1, site: None };
-        match call_shard(app, shard, probe).await {
+        let probe = ConversationRead::History { session, page: Page::Latest, limit: 1 };
+        match read_shard(&app.cluster, shard, Reader::system(None), probe).await {
             // The leader confirmed its leadership with a quorum, so "not found" counts as a successful read.
             ShardReply::Refused(Refused::UnknownSession) | ShardReply::History { .. } => {
                 answered += 1;

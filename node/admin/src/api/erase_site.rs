@@ -20,6 +20,7 @@ use node_sockets::calls::shards::{call_shard, done};
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{AccountChange, ChangedBy, Command, MetaCommand, Role, SiteChange, Target};
 use proto::model::desk::SiteRules;
+use proto::model::reader::Reader;
 use proto::model::restore_record::RestoreRecord;
 use proto::peer::{ShardCall, ShardReply};
 use proto::version::Feature;
@@ -61,12 +62,14 @@ pub struct SiteErased {
     pub next: Option<SessionId>,
 }
 
+#[expect(clippy::disallowed_methods, reason = "the operator's admin API")]
 async fn erase(app: Data<App>, Tenant(site): Tenant, query: Query<EraseQuery>) -> Answer<SiteErased> {
     let after = id_of::<SessionId>("after", query.after.as_deref())?;
     propose(&app, MetaCommand::ConfigureSite { site, change: SiteChange::Closed { closed: true } }).await?;
     record_erasure(&app, site).await?;
     let request = SessionsRequest {
         site: Some(site),
+        reader: Some(Reader::system(Some(site))),
         state: None,
         agent: None,
         visitor: None,
@@ -78,7 +81,9 @@ async fn erase(app: Data<App>, Tenant(site): Tenant, query: Query<EraseQuery>) -
         return Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment")));
     }
     let (app, erased) = (&*app, found.sessions.len());
-    let forget = |session: SessionId| async move { erase_visitor(app, &read_session(app, session).await?).await };
+    let forget = |session: SessionId| async move {
+        erase_visitor(app, &read_session(app, Reader::system(Some(site)), session).await?).await
+    };
     let sessions = stream::iter(found.sessions).map(|line| forget(line.session));
     sessions.buffer_unordered(ERASE_CONCURRENCY).try_collect::<()>().await?;
     if found.next.is_none() {

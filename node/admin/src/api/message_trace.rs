@@ -11,11 +11,12 @@ use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_sockets::calls::ask::ask_all;
 use node_sockets::calls::sessions::{CursorView, parse_session_id, read_session};
-use node_sockets::calls::shards::call_shard;
+use node_sockets::calls::shards::read_shard;
 use node_sockets::push::Hub;
 use proto::ids::{NodeId, SessionId, ShardId};
 use proto::log::command::{EventBody, Role};
-use proto::peer::{Page, ShardCall, ShardReply};
+use proto::model::reader::Reader;
+use proto::peer::{ConversationRead, Page, ShardReply};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -108,12 +109,13 @@ pub fn steps(hub: &Hub, node: NodeId, session: SessionId, seq: u64) -> Vec<StepV
     hub.trace.of(session, seq).into_iter().map(view).collect()
 }
 
+#[expect(clippy::disallowed_methods, reason = "the operator's admin API")]
 async fn trace(app: Data<App>, path: Path<(String, String)>) -> Answer<MessageTrace> {
     let session = parse_session_id(&path.0)?;
     let seq: u64 = path.1.parse().ok().filter(|seq| *seq > 0).ok_or_else(|| Problem::not_found("no such message"))?;
-    let view = read_session(&app, session).await?;
-    let call = ShardCall::History { session, page: Page::After(seq - 1), limit: 1, site: None };
-    let event = match call_shard(&app, view.shard, call).await {
+    let view = read_session(&app, Reader::system(None), session).await?;
+    let read = ConversationRead::History { session, page: Page::After(seq - 1), limit: 1 };
+    let event = match read_shard(&app.cluster, view.shard, view.reader, read).await {
         ShardReply::History { events, .. } => events.into_iter().find(|event| event.seq == seq),
         _ => {
             return Err(Problem::unavailable(format!("{} has no leader right now: try again in a moment", view.shard)));

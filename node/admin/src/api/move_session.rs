@@ -13,6 +13,7 @@ use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::sessions::{SessionState, SessionView, closed, parse_session_id, read_session};
 use node_sockets::calls::shards::done;
 use proto::log::command::Role;
+use proto::model::reader::Reader;
 use proto::peer::ShardReply;
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -39,9 +40,10 @@ pub struct MoveSession {
 }
 
 /// Also succeeds if the agent already has the conversation.
+#[expect(clippy::disallowed_methods, reason = "the operator's admin API")]
 async fn move_session(app: Data<App>, session: Path<String>, body: Json<MoveSession>) -> Answer<SessionView> {
     let session = parse_session_id(&session)?;
-    let view = read_session(&app, session).await?;
+    let view = read_session(&app, Reader::system(None), session).await?;
     let agent = agent_of(&app, Some(view.site), &body.agent)?;
     let site = read_meta(&app, |state| state.agents.get(&agent).map(|row| row.site))?;
     let site = site.ok_or_else(|| Problem::not_found("no such agent"))?;
@@ -52,14 +54,15 @@ async fn move_session(app: Data<App>, session: Path<String>, body: Json<MoveSess
         return Err(closed());
     }
     let (node, hub) = (app.cluster.clone(), app.hub.clone());
-    let (actor, to) =
-        (Actor { site, agent: None, can_manage_all: true, can_exceed_capacity: true }, Recipient::Agent(agent));
+    let actor = Actor { reader: view.reader, agent: None, can_manage_all: true, can_exceed_capacity: true };
+    let to = Recipient::Agent(agent);
+    let head = view.head;
     let moved = app.on_cluster_runtime(async move {
-        conversation_actions::transfer((&node, &hub), actor, session, to, view.head).await
+        conversation_actions::transfer((&node, &hub), actor, session, to, head).await
     });
     if let Err(reply) = moved.await.unwrap_or(Err(ShardReply::Unknown)) {
         done(reply)?;
         return Err(node_sockets::calls::meta::unexpected());
     }
-    Ok(Json(wait_for_assignment(&app, session, ExpectedAssignee::Is(agent)).await?))
+    Ok(Json(wait_for_assignment(&app, view.reader, session, ExpectedAssignee::Is(agent)).await?))
 }

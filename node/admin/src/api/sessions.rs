@@ -16,6 +16,7 @@ use node_sockets::calls::sessions::{SessionState, SessionView, parse_session_id,
 use node_sockets::calls::shards::{call_shard, done};
 use proto::ids::SessionId;
 use proto::log::command::{Command, Party, Role, Target};
+use proto::model::reader::Reader;
 use proto::peer::ShardCall;
 use serde::Deserialize;
 use utoipa::IntoParams;
@@ -55,6 +56,7 @@ pub struct SessionsQuery {
     limit: Option<u32>,
 }
 
+#[expect(clippy::disallowed_methods, reason = "the operator's admin API")]
 async fn list(app: Data<App>, query: Query<SessionsQuery>) -> Answer<Sessions> {
     let limit = limit(query.limit)?;
     let site = match &query.site {
@@ -66,6 +68,7 @@ async fn list(app: Data<App>, query: Query<SessionsQuery>) -> Answer<Sessions> {
     };
     let request = SessionsRequest {
         site,
+        reader: Some(Reader::system(site)),
         state: query.state,
         agent: agent_filter(&app, site, query.agent.as_deref())?,
         visitor: id_of("visitor", query.visitor.as_deref())?,
@@ -75,14 +78,16 @@ async fn list(app: Data<App>, query: Query<SessionsQuery>) -> Answer<Sessions> {
     Ok(Json(find_sessions(&app, request).await))
 }
 
+#[expect(clippy::disallowed_methods, reason = "the operator's admin API")]
 async fn get_session(app: Data<App>, session: Path<String>) -> Answer<SessionView> {
-    Ok(Json(read_session(&app, parse_session_id(&session)?).await?))
+    Ok(Json(read_session(&app, Reader::system(None), parse_session_id(&session)?).await?))
 }
 
 /// Closes the open conversation as the system. Also succeeds if no conversation is open.
+#[expect(clippy::disallowed_methods, reason = "the operator's admin API")]
 async fn close(app: Data<App>, session: Path<String>) -> Answer<SessionView> {
     let session = parse_session_id(&session)?;
-    let view = read_session(&app, session).await?;
+    let view = read_session(&app, Reader::system(None), session).await?;
     let close = Close { session, by: Party::System, seen: view.head, read: view.head, reason: String::new() };
     change(&app, session, close.command()).await
 }
@@ -90,8 +95,9 @@ async fn close(app: Data<App>, session: Path<String>) -> Answer<SessionView> {
 /// Applies a command to a session, and returns the updated session.
 /// # Errors
 /// The rules forbid it, or the shard has no leader.
+#[expect(clippy::disallowed_methods, reason = "the operator's admin API")]
 pub async fn change(app: &App, session: SessionId, command: Command) -> Answer<SessionView> {
     let shard = app.cluster.router.shard_of(Target::Session(session));
     done(call_shard(app, shard, ShardCall::Propose(command)).await)?;
-    Ok(Json(read_session(app, session).await?))
+    Ok(Json(read_session(app, Reader::system(None), session).await?))
 }

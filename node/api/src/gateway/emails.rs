@@ -22,7 +22,7 @@ use node_services::http::registry::register_public;
 use node_services::http::route::{Open, Route};
 use node_services::transcript::texts::Texts;
 use node_services::transcript::{
-    Earlier, Format, Reader, answer, clock_and_names, conversation, fact, newest_with_earlier, visitor_name,
+    Earlier, Format, Locale, answer, clock_and_names, conversation, fact, newest_with_earlier, visitor_name,
 };
 use node_sockets::calls::sessions::{SessionView, read_session};
 use node_sockets::calls::shards::{call_session, call_shard, done};
@@ -33,6 +33,7 @@ use proto::model::action::{Act, Whose};
 use proto::model::directory::IdentifierKind;
 use proto::model::email::EmailChange;
 use proto::model::outbox::OutboxChange;
+use proto::model::reader::Reader;
 use proto::peer::{Refused, ShardCall, ShardReply};
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
@@ -127,14 +128,14 @@ async fn transcript(
     let Ok(_slot) = RENDER_SLOTS.try_acquire() else {
         return Err(Problem::unavailable("this node is busy generating other transcripts: try again"));
     };
-    let view = read_session(&app, session).await?;
+    let view = read_session(&app, Reader::visitor(session), session).await?;
     check_open(&app, view.site)?;
     let (events, cut) = newest_with_earlier(&app, &view, Earlier::All).await?;
     let (name, rules) = site_email_settings(&app, view.site)?;
     let (clock, names) = clock_and_names(&app, view.site, &events).await;
     let site = Site { id: view.site, name: &name, rules: &rules, clock: &clock, names: &names, replies_to: None };
     let language = query.language.as_deref().or_else(|| fact(&view, "language"));
-    let reader = Reader::new(language, query.zone.as_deref().or_else(|| fact(&view, "timezone")), rules.language);
+    let reader = Locale::new(language, query.zone.as_deref().or_else(|| fact(&view, "timezone")), rules.language);
     let transcript = compose::visitor_transcript(&site, (session, &events), cut, (&reader, visitor_name(&view)));
     Ok(compressed(&request, answer(&app, &transcript, (&reader, &clock), query.format).await).await)
 }
@@ -151,7 +152,8 @@ struct TranscriptStatus {
 
 /// `GET /v1/visitors/transcript/status`
 async fn transcript_status(app: Data<App>, request: HttpRequest) -> Answer<TranscriptStatus> {
-    let view = read_session(&app, authenticate(&app, &request).await?).await?;
+    let session = authenticate(&app, &request).await?;
+    let view = read_session(&app, Reader::visitor(session), session).await?;
     let can_send = sends_transcripts(&app, view.site)?;
     let address = super::visitor_address::VisitorAddress::read(&app, &view).await?;
     let email = address.email;
@@ -185,7 +187,7 @@ async fn mail_transcript(app: Data<App>, request: HttpRequest, body: Json<MailBo
             "to: visitors cannot choose the recipient; the transcript is sent to their email address on file",
         ));
     }
-    let view = read_session(&app, session).await?;
+    let view = read_session(&app, Reader::visitor(session), session).await?;
     check_open(&app, view.site)?;
     if view.blocked_until_ms.is_some_and(|until_ms| now_ms() < until_ms) {
         return Err(Problem::new(StatusCode::FORBIDDEN, "this visitor is blocked"));
@@ -338,7 +340,7 @@ async fn signed_session(app: &App, request: &HttpRequest, text: String, proof: S
     let session: SessionId = request.match_info().get("session")?.parse().ok()?;
     let change = EmailChange::Confirm { session, address: text, proof };
     call_session(app, session, ShardCall::Propose(Command::Email { change })).await.ok()?;
-    read_session(app, session).await.ok()
+    read_session(app, Reader::visitor(session), session).await.ok()
 }
 
 /// `GET /v1/confirm/{session}`: a page with a button. As with unsubscribing, a GET must change nothing.
@@ -373,7 +375,7 @@ async fn confirm(app: &App, path: &str, query: ConfirmQuery) -> Result<LinkPage,
     let to = address(&to).ok_or_else(invalid_link)?.to_string();
     let proof = LinkQuery { key: key.clone(), address: None }.secret().ok_or_else(invalid_link)?;
     let change = EmailChange::Confirm { session, address: compose::confirmation(&to, until), proof };
-    let view = read_session(app, session)
+    let view = read_session(app, Reader::visitor(session), session)
         .await
         .map_err(|problem| if problem.status == 404 { invalid_link() } else { problem })?;
     check_open(app, view.site)?;
@@ -442,7 +444,7 @@ async fn set_subscription(app: &App, path: &str, query: &LinkQuery, is_unsubscri
         Err(problem) if problem.status == StatusCode::SERVICE_UNAVAILABLE.as_u16() => return Err(problem),
         Err(_) => return Err(invalid_link()),
     }
-    let view = read_session(app, session).await?;
+    let view = read_session(app, Reader::visitor(session), session).await?;
     let site = view.site;
     // An earlier link is valid only while the visitor has the address that it was sent to.
     let current = || identifier_hash(site, IdentifierKind::Email, address_of(&view)?.as_ref());

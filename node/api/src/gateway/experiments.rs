@@ -17,6 +17,7 @@ use node_sockets::rate_limits::Key;
 use proto::ids::SessionId;
 use proto::log::command::{Command, Target};
 use proto::model::experiment::ExperimentStep;
+use proto::model::reader::Reader;
 use proto::peer::{ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -88,7 +89,7 @@ fn step(session: SessionId, step: ExperimentStep) -> ShardCall {
 async fn admit(app: &Data<App>, request: &HttpRequest) -> Result<(SessionView, Vec<Experiment>), Problem> {
     let session = visitor_login::authenticate(app, request).await?;
     app.hub.rate_limits.take(Limit::VisitorSends, Key::from(session), 1)?;
-    let view = sessions::read_session(app, session).await?;
+    let view = sessions::read_session(app, Reader::visitor(session), session).await?;
     visitor_login::check_open(app, view.site)?;
     let experiments = node_bots::experiments::of_site(&app.cluster, view.site);
     Ok((view, experiments))

@@ -31,6 +31,7 @@ use proto::log::command::{Command, IdentityMode, Party, Target};
 use proto::model::action::{Act, Whose};
 use proto::model::customer::{CustomerChange, Trust};
 use proto::model::identity::IDENTITY_NAMES;
+use proto::model::reader::Reader;
 use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -167,7 +168,7 @@ async fn verified_visitor(
         }
         refused => return Err(error_of(&refused)),
     }
-    let view = read_session(app, session).await.ok();
+    let view = read_session(app, Reader::visitor(session), session).await.ok();
     let is_stored = view.as_ref().is_some_and(|view| view.identity.as_ref() == Some(&identity));
     if !is_stored {
         let command = Command::SetIdentity { session, token: token.hash(), identity: Box::new(identity.clone()) };
@@ -233,7 +234,7 @@ async fn find_customer(
 /// The cluster is unavailable.
 async fn merge(app: &Data<App>, site: SiteId, was: &str, into: SessionId) -> Result<bool, ErrorInfo<'static>> {
     let Some((Bearer::Visitor { session, .. }, token)) = secrets::parse_token(was) else { return Ok(false) };
-    match read_session(app, session).await {
+    match read_session(app, Reader::visitor(session), session).await {
         Ok(view) if view.site == site => {}
         Err(problem) if problem.status != 404 => return Err(error_of(&ShardReply::Unknown)),
         _ => return Ok(false),

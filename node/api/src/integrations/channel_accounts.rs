@@ -17,7 +17,7 @@ use node_channels::email::{self, MailboxCheck, MailboxCheckState, MailboxFolders
 use node_channels::refusals::{self, ChannelRefusals};
 use node_channels::status::{self, ChannelError, ChannelFailure, ChannelLeftOut, Statuses};
 use node_helpdesk::bots::{NamePath, change_connector};
-use node_helpdesk::tenant::Tenant;
+use node_helpdesk::tenant::{AsReader, Tenant};
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::extensions::NodeHost;
@@ -383,11 +383,12 @@ async fn test(
 
 async fn resend(
     app: Data<App>,
-    Tenant(site): Tenant,
+    AsReader(reader): AsReader,
     path: Path<SessionPath>,
     Json(ResendBody { seq }): Json<ResendBody>,
 ) -> Result<HttpResponse, Problem> {
-    let view = read_site_session(&app, site, &path.session).await?;
+    let site = reader.site();
+    let view = read_site_session(&app, reader, &path.session).await?;
     let link = view.link.as_ref().ok_or_else(|| Problem::refused("the visitor does not write through a channel"))?;
     let (session, account, change) = (view.session, link.account.clone(), Box::new(ChannelChange::Resend { seq }));
     call_session(&app, session, ShardCall::Propose(Command::Channel { session, site, account, change })).await?;

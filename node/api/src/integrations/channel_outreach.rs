@@ -16,7 +16,7 @@ use node_channels::mailer::{Transport, settings};
 use node_channels::status::Statuses;
 use node_helpdesk::bots::NamePath;
 use node_helpdesk::conversations::writes::take_queued_ticket;
-use node_helpdesk::tenant::Tenant;
+use node_helpdesk::tenant::{AsReader, Tenant};
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope};
 use node_services::extensions::NodeHost;
@@ -125,11 +125,12 @@ async fn mailboxes(app: Data<App>, Tenant(site): Tenant) -> Answer<Mailboxes> {
 
 async fn new_email(
     app: Data<App>,
-    Tenant(site): Tenant,
+    AsReader(reader): AsReader,
     path: Path<NamePath>,
     request: HttpRequest,
     Json(body): Json<NewEmailBody>,
 ) -> Answer<NewEmail> {
+    let site = reader.site();
     let account = email_accounts(&app, site).await.into_iter().find(|account| is_same(&account.name, &path.name));
     let account = account.ok_or_else(|| Problem::not_found("no such mailbox"))?;
     let to =
@@ -145,7 +146,7 @@ async fn new_email(
     let session = chat::session_of(site, id);
     let filtered = host.filter(Visitor { site, session, id, is_on_platform: true }, &typed, false).await?;
     let subject = email::subject_line(filtered.as_deref().unwrap_or(&typed));
-    let known = match sessions::read_session(&app, session).await {
+    let known = match sessions::read_session(&app, reader, session).await {
         Err(problem) if problem.status == 404 => None,
         view => Some(view?),
     };
@@ -189,7 +190,7 @@ async fn send_template(
     caller: ReqData<Caller>,
     path: Path<SessionPath>,
 ) -> Result<HttpResponse, Problem> {
-    let view = read_site_session(&app, site, &path.session).await?;
+    let view = read_site_session(&app, caller.reader(), &path.session).await?;
     catch_up(&app).await;
     let account = view.link.as_ref().and_then(|link| accounts::find(&app, site, &link.account));
     let message = account.and_then(|account| outbound::template_message(&account, view.session, now_ms()));

@@ -11,7 +11,7 @@ use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_channels::accounts::{self, LiveAccount};
 use node_helpdesk::bots::NamePath;
-use node_helpdesk::tenant::Tenant;
+use node_helpdesk::tenant::{AsReader, Tenant};
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope};
 use node_services::extensions::NodeHost;
@@ -137,16 +137,17 @@ async fn list(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Ans
 
 async fn open(
     app: Data<App>,
-    Tenant(site): Tenant,
+    AsReader(reader): AsReader,
     path: Path<NamePath>,
     Json(body): Json<WhatsappRecipientBody>,
 ) -> Answer<WhatsappSession> {
+    let site = reader.site();
     let account = sender(&app, site, &path.name).await.ok_or_else(no_such_number)?;
     let digits = international_digits(&body.phone);
     let digits =
         digits.ok_or_else(|| Problem::refused("enter the number with its country code, such as +15550100199"))?;
     let session = chat::session_of(site, inbound::derive_visitor_id(&account, &digits));
-    let link = match sessions::read_session(&app, session).await {
+    let link = match sessions::read_session(&app, reader, session).await {
         Err(problem) if problem.status == 404 => None,
         view => view?.link.as_ref().map(|link| link.account.clone()),
     };
@@ -167,7 +168,7 @@ async fn send(
     request: HttpRequest,
     Json(body): Json<WhatsappTemplateBody>,
 ) -> Result<HttpResponse, Problem> {
-    let view = read_site_session(&app, site, &path.session).await?;
+    let view = read_site_session(&app, caller.reader(), &path.session).await?;
     let (session, name) = (view.session, view.link.as_ref().map(|link| link.account.clone()).unwrap_or_default());
     let account = sender(&app, site, &name).await;
     let account = account.ok_or_else(|| Problem::refused("templates need a WhatsApp channel that has a waba_id"))?;

@@ -350,7 +350,7 @@ async fn transcript(
     path: Path<SessionPath>,
     body: Json<TranscriptBody>,
 ) -> Result<HttpResponse, Problem> {
-    let view = read_site_session(&app, caller.site, &path.session).await?;
+    let view = read_site_session(&app, caller.reader(), &path.session).await?;
     let TranscriptBody { to, conversation, whole } = body.into_inner();
     let known = crate::gateway::emails::address_of(&view);
     let given = to

@@ -4,17 +4,18 @@ use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};
 use node_base::http::problem::Problem;
 use node_channels::mailer::settings;
-use node_helpdesk::tenant::Tenant;
+use node_helpdesk::tenant::AsReader;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_sockets::calls::sessions::{parse_session_id, read_site_session};
-use node_sockets::calls::shards::{call_shard, done};
-use proto::ids::{SessionId, SiteId};
+use node_sockets::calls::shards::{call_shard, done, read_shard};
+use proto::ids::SessionId;
 use proto::log::command::{AgentRole, Command, Target};
 use proto::model::email::{Email, EmailChange, EmailKind, EmailRules, EmailStage};
-use proto::peer::{Refused, ShardCall, ShardReply};
+use proto::model::reader::Reader;
+use proto::peer::{ConversationRead, Refused, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -103,11 +104,12 @@ fn is_undecided(email: &Email) -> bool {
     email.kind == EmailKind::Form && email.stage == EmailStage::Collecting && email.due_ms == 0
 }
 
-async fn queue(app: Data<App>, Tenant(site): Tenant) -> Answer<Queue> {
+async fn queue(app: Data<App>, AsReader(reader): AsReader) -> Answer<Queue> {
+    let site = reader.site();
     let rules = settings::configured(&app, site)?;
     let requests = app.cluster.router.shards().into_iter().map(|shard| {
         let app = app.clone();
-        async move { call_shard(&app, shard, ShardCall::Emails { site, limit: QUEUE_MAX }).await }
+        async move { read_shard(&app.cluster, shard, reader, ConversationRead::Emails { limit: QUEUE_MAX }).await }
     });
     let mut queue = Queue { emails: Vec::new(), total: 0, partial: false };
     for reply in futures_util::future::join_all(requests).await {
@@ -133,11 +135,11 @@ pub struct EmailPath {
 
 async fn change_email(
     app: &App,
-    site: SiteId,
+    reader: Reader,
     path: &EmailPath,
     change: impl Fn(SessionId, u64) -> EmailChange,
 ) -> Result<HttpResponse, Problem> {
-    read_site_session(app, site, &path.session).await?;
+    read_site_session(app, reader, &path.session).await?;
     let session = parse_session_id(&path.session)?;
     let change = change(session, path.number);
     let shard = app.cluster.router.shard_of(Target::Session(session));
@@ -150,10 +152,10 @@ async fn change_email(
     }
 }
 
-async fn retry(app: Data<App>, Tenant(site): Tenant, path: Path<EmailPath>) -> Result<HttpResponse, Problem> {
-    change_email(&app, site, &path, |session, number| EmailChange::Retry { session, number }).await
+async fn retry(app: Data<App>, AsReader(reader): AsReader, path: Path<EmailPath>) -> Result<HttpResponse, Problem> {
+    change_email(&app, reader, &path, |session, number| EmailChange::Retry { session, number }).await
 }
 
-async fn forget(app: Data<App>, Tenant(site): Tenant, path: Path<EmailPath>) -> Result<HttpResponse, Problem> {
-    change_email(&app, site, &path, |session, number| EmailChange::Discard { session, number }).await
+async fn forget(app: Data<App>, AsReader(reader): AsReader, path: Path<EmailPath>) -> Result<HttpResponse, Problem> {
+    change_email(&app, reader, &path, |session, number| EmailChange::Discard { session, number }).await
 }

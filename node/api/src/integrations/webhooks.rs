@@ -21,11 +21,12 @@ use node_services::webhooks::{
     MISSED_KIND, OPENED_KIND, SECRET_BYTES, Subscription, is_subscribed, missed_cursor, secret_text, session_kinds,
 };
 use node_sockets::calls::meta::{catch_up, propose, read_meta, unexpected};
-use node_sockets::calls::shards::call_shard;
+use node_sockets::calls::shards::{call_shard, read_shard};
 use proto::ids::{SessionId, ShardId, SiteId, WebhookId};
 use proto::log::command::{AgentRole, Command, MetaCommand, Role, SecretBytes};
+use proto::model::reader::Reader;
 use proto::model::webhook::{DeadLetter, SessionBacklog, WebhookChange, WebhookRules, WebhookState};
-use proto::peer::{MetaReply, ShardCall, ShardReply};
+use proto::peer::{ConversationRead, MetaReply, ShardCall, ShardReply};
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -471,7 +472,7 @@ pub(super) async fn delivery_status(
 /// the page limit all count as pending.
 async fn count_pending(
     app: &Data<App>,
-    (site, kinds): (SiteId, &[String]),
+    (reader, kinds): (Reader, &[String]),
     shard: ShardId,
     (mut after, head): (u64, u64),
 ) -> u64 {
@@ -480,8 +481,8 @@ async fn count_pending(
         if after >= head {
             break;
         }
-        let call = ShardCall::Feed { site, after, limit: COUNT_PAGE_SIZE };
-        let ShardReply::Feed(page) = call_shard(app, shard, call).await else { break };
+        let read = ConversationRead::Feed { after, limit: COUNT_PAGE_SIZE };
+        let ShardReply::Feed(page) = read_shard(&app.cluster, shard, reader, read).await else { break };
         count += page.items.iter().filter(|item| is_subscribed(kinds, &item.event)).count() as u64;
         after = page.next;
     }
@@ -509,8 +510,9 @@ async fn show(
         since_ms: (lag.since_ms > 0).then_some(lag.since_ms),
         why: lag.reason.clone(),
     };
+    let reader = Reader::webhook(site, view.webhook);
     let counts =
-        found.iter().map(|(shard, state, head)| count_pending(&app, (site, kinds), *shard, (state.after, *head)));
+        found.iter().map(|(shard, state, head)| count_pending(&app, (reader, kinds), *shard, (state.after, *head)));
     let behind = futures_util::future::join_all(counts).await.into_iter().sum();
     let states = || found.iter().chain(&for_missed).map(|(_, state, _)| state);
     Ok(Json(WebhookStatus {

@@ -12,6 +12,7 @@ use node_sockets::calls::shards::call_session;
 use node_sockets::reads::inbox::{InboxRequest, LINES_MAX, Sort};
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{ChangedBy, Command};
+use proto::model::reader::Reader;
 use proto::peer::ShardCall;
 use proto::version::Feature;
 use std::cmp::Reverse;
@@ -19,6 +20,7 @@ use std::cmp::Reverse;
 /// Does nothing if `leaver` can have conversations.
 /// # Errors
 /// A shard has no leader, or a conversation changed during its handover. The call can be repeated.
+#[expect(clippy::disallowed_methods, reason = "all of a leaver's conversations need an owner, and none is returned")]
 pub(super) async fn hand_over_snoozed(app: &App, leaver: AgentId, by: ChangedBy) -> Result<(), Problem> {
     // In earlier versions, a reassignment ends the snooze.
     if !app.cluster.has(Feature::DeskDefaults) {
@@ -29,14 +31,14 @@ pub(super) async fn hand_over_snoozed(app: &App, leaver: AgentId, by: ChangedBy)
         Some((site, successor(state, site, by)?))
     })?;
     let Some((site, agent)) = found else { return Ok(()) };
-    let mut request = InboxRequest::all(site, Sort::Last, LINES_MAX);
+    let mut request = InboxRequest::all(Reader::system(Some(site)), Sort::Last, LINES_MAX);
     request.states = vec![SessionState::Snoozed];
     request.agent = Some(leaver);
     loop {
         let page = read_page(app, &request).await?;
         for line in &page.lines {
             let session = line.session;
-            let view = read_session(app, session).await?;
+            let view = read_session(app, request.reader, session).await?;
             if view.snoozed_until_ms.is_some() && view.last_agent == Some(leaver) {
                 let command = Command::ReassignIfUnchanged { session, agent, seen: view.head };
                 call_session(app, session, ShardCall::Propose(command)).await?;

@@ -6,6 +6,8 @@ use super::{Archive, ArchiveError};
 use crate::encryption::member_keys;
 use actix_web::web::Bytes;
 use chat::LocalFile;
+#[expect(clippy::disallowed_types, reason = "backups and retention")]
+use chat::UnguardedReads;
 use cluster::shard::{Shard, now_ms};
 use node_base::isolation;
 use node_base::node_handle::NodeHandle;

@@ -4,6 +4,8 @@
 
 use super::ArchiveError;
 use super::mover::{ArchivePass, MoveError, Rules};
+#[expect(clippy::disallowed_types, reason = "backups and retention")]
+use chat::UnguardedReads;
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
 use cluster::shard::{Shard, now_ms};

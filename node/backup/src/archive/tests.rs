@@ -4,6 +4,8 @@ use super::cleanup::Deletions;
 use super::files::FileMoves;
 use super::mover::{ArchivePass, Rules};
 use super::{Archive, ArchiveError, Lookup, MARKER, pack};
+#[expect(clippy::disallowed_types, reason = "tests inspect the state")]
+use chat::UnguardedReads;
 use chat::{Archived, HistoryRange, ObjectContent, ObjectReference};
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;

@@ -17,14 +17,14 @@ use host::{Error, Host};
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::extensions::NodeHost;
-use node_services::transcript::{Reader, clock_and_names, fact, visitor_name};
-use node_sockets::calls::sessions::{SessionView, read_session, read_site_session};
-use node_sockets::calls::shards::call_session;
-use proto::client::limits::HISTORY_LIMIT_MAX;
+use node_services::transcript::{Locale, clock_and_names, fact, visitor_name};
+use node_sockets::calls::sessions::{SessionView, read_session};
+use node_sockets::calls::shards::read_history;
 use proto::ids::SiteId;
 use proto::log::command::{Command, Target};
 use proto::model::customer::CustomerChange;
-use proto::peer::{Page, ShardCall, ShardReply};
+use proto::model::reader::Reader;
+use proto::peer::{Page, ShardCall};
 use proto::version::Feature;
 
 /// Two sessions that are merged into each other form a cycle for a moment.
@@ -164,6 +164,7 @@ async fn find_chat(
 }
 
 /// Returns the session in which the chat continues, and the one whose email the reply answers.
+#[expect(clippy::disallowed_methods, reason = "delivery to and from channels")]
 async fn conversation_of(
     app: &Data<App>,
     site: SiteId,
@@ -174,7 +175,7 @@ async fn conversation_of(
         404 => Problem::not_found("this site has no conversation for the reply address"),
         _ => problem,
     };
-    let view = read_site_session(app, site, &reply.to.session.to_string()).await.map_err(unknown)?;
+    let view = read_session(app, Reader::system(Some(site)), reply.to.session).await.map_err(unknown)?;
     let answered = Box::pin(recipient_of(app, &view)).await?;
     let last = Box::pin(last_merge_target(app, &view)).await?;
     let current = match &last {
@@ -221,7 +222,7 @@ async fn last_merge_target(app: &App, view: &SessionView) -> Result<Option<Sessi
     let mut last = None;
     for _ in 0..MERGES_FOLLOWED_MAX {
         let Some(into) = last.as_ref().unwrap_or(view).merged_into else { break };
-        match read_session(app, into).await {
+        match read_session(app, view.reader, into).await {
             Err(problem) if problem.status == 404 => break,
             other => last = Some(other?),
         }
@@ -234,15 +235,11 @@ async fn last_merge_target(app: &App, view: &SessionView) -> Result<Option<Sessi
 async fn quoted_text(app: &App, view: &SessionView) -> Result<SentText, Error> {
     let session = view.session;
     let page = Page::Before(view.head + 1);
-    let history = ShardCall::History { session, page, limit: HISTORY_LIMIT_MAX as u32, site: Some(view.site) };
-    let events = match call_session(app, session, history).await {
-        Ok(ShardReply::History { events, .. }) => events,
-        _ => Vec::new(),
-    };
+    let events = read_history(app, view.reader, session, page).await.unwrap_or_default();
     let (name, rules) = site_email_settings(app, view.site)?;
     let (clock, names) = clock_and_names(app, view.site, &events).await;
     let site = Site { id: view.site, name: &name, rules: &rules, clock: &clock, names: &names, replies_to: None };
-    let reader = Reader::new(fact(view, "language"), fact(view, "timezone"), rules.language);
+    let reader = Locale::new(fact(view, "language"), fact(view, "timezone"), rules.language);
     let mailbox = site_mailbox(app, view.site).and_then(|account| address(account.get("address")));
     let from = mailbox.as_ref().or(app.mailer.as_ref().map(|mailer| mailer.from()));
     Ok(sent_text(from, &site, (session, &events), (&reader, visitor_name(view))))

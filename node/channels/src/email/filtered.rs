@@ -15,6 +15,7 @@ use node_sockets::calls::shards::call_session;
 use node_sockets::reads::filtered::{FILTERED_PAGE_MAX, FilteredRequest, inspect};
 use proto::ids::{SessionId, ShardId, SiteId};
 use proto::log::command::Command;
+use proto::model::reader::Reader;
 use proto::model::thread::{EmailState, Filtered, ThreadChange};
 use proto::peer::ShardCall;
 
@@ -42,6 +43,7 @@ pub async fn email_state(app: &Data<App>, site: SiteId, session: SessionId) -> R
 /// Stores a filtered email in a conversation, and returns its session.
 /// # Errors
 /// The email is not in the list, has no original or no sender, or a message filter refuses it.
+#[expect(clippy::disallowed_methods, reason = "delivery to and from channels")]
 pub async fn release(
     app: &Data<App>,
     site: SiteId,
@@ -60,7 +62,7 @@ pub async fn release(
     }
     let (mut raw, missing) = (Vec::new(), || Problem::refused("the email's original was not kept"));
     for id in filtered.original {
-        let part = find_attachment(app, session, id, None).await?.ok_or_else(missing)?;
+        let part = find_attachment(app, Reader::system(Some(site)), session, id, None).await?.ok_or_else(missing)?;
         raw.extend(Box::pin(read_file(app, session, &part.attachment)).await?);
     }
     if raw.is_empty() {
@@ -119,10 +121,15 @@ pub(crate) async fn expire(app: &App, shard: ShardId, day_ms: u64) -> Result<(),
     Ok(())
 }
 
+#[expect(clippy::disallowed_methods, reason = "delivery to and from channels")]
 async fn sweep_list(app: &App, shard: ShardId, site: SiteId, sweep: &mut Sweep) -> Result<(), Problem> {
     let mut after = None;
     loop {
-        let page = inspect(&app.cluster, FilteredRequest { shard, site, after, has_spam: false }).await?;
+        let page = inspect(
+            &app.cluster,
+            FilteredRequest { shard, reader: Reader::system(Some(site)), after, has_spam: false },
+        )
+        .await?;
         for line in &page {
             if let Some(change) = sweep.due_change(&line.filtered) {
                 let changed = change_thread(app, site, line.session, change).await;

@@ -4,6 +4,8 @@ use super::chat_page::ChatPage;
 use super::compose::{EmailContext, MESSAGES_MAX};
 use super::presence;
 use actix_web::web::Data;
+#[expect(clippy::disallowed_types, reason = "delivery to channels and by email")]
+use chat::UnguardedReads;
 use chat::{EmailKey, SessionView};
 use cluster::shard::{Shard, now_ms};
 use node_services::app::App;
@@ -13,6 +15,7 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Event, Party, Target};
 use proto::model::desk::Channel;
 use proto::model::email::{Email, EmailKind};
+use proto::model::reader::Reader;
 use proto::peer::{ShardCall, ShardReply};
 use std::time::Duration;
 
@@ -40,26 +43,32 @@ impl ChatReader<'_> {
     }
 
     /// Whether the visitor has a page open that shows the session. After a merge, only a verified visitor sees it.
+    #[expect(clippy::disallowed_methods, reason = "delivery to and from channels")]
     pub async fn can_read_in_chat(&self, session: SessionId, view: &SessionView) -> bool {
         let is_online = presence::anywhere(&self.app.hub, &self.app.cluster, view.merged_into.unwrap_or(session)).await;
         let Some(into) = view.merged_into.filter(|_| is_online) else { return is_online };
-        Box::pin(read_session(self.app, into)).await.is_ok_and(|target| target.identified)
+        Box::pin(read_session(self.app, Reader::system(None), into)).await.is_ok_and(|target| target.identified)
     }
 
     /// Whether an agent or a bot is known to have the conversation.
+    #[expect(clippy::disallowed_methods, reason = "delivery to and from channels")]
     pub async fn is_taken(&self, view: &SessionView) -> bool {
         let Some(into) = view.merged_into else { return !has_no_recipient(view) };
-        Box::pin(read_session(self.app, into)).await.is_ok_and(|target| target.agent.is_some() || target.bot.is_some())
+        Box::pin(read_session(self.app, Reader::system(None), into))
+            .await
+            .is_ok_and(|target| target.agent.is_some() || target.bot.is_some())
     }
 
     /// Like `facts`, but a transcript also gets the messages from before a sign-in. `None`: they cannot be read now.
+    #[expect(clippy::disallowed_methods, reason = "delivery to and from channels")]
     pub async fn context(&self, email: &Email, view: &SessionView, key: Option<EmailKey>) -> Option<EmailContext> {
         let mut facts = self.facts(email, view, key).ok()?;
         // An unverified visitor might be impersonating the customer who was merged into them.
         if email.kind == EmailKind::Transcript && view.is_identified {
             // Only a transcript of the whole session begins at seq 1, where a verified session has its attributes.
             let wanted = if email.first == 1 { Earlier::All } else { Earlier::Continued };
-            facts.cut |= add_earlier(self.app, email.site, &mut facts.events, wanted).await.ok()?;
+            facts.cut |=
+                add_earlier(self.app, Reader::system(Some(email.site)), &mut facts.events, wanted).await.ok()?;
         }
         Some(facts)
     }

@@ -15,7 +15,7 @@ use lettre::message::header::{HeaderName, HeaderValue};
 use lettre::message::{Mailbox, MultiPart};
 use lettre::{Address, Message};
 use node_services::transcript::texts;
-use node_services::transcript::{Line, Reader, Transcript, document};
+use node_services::transcript::{Line, Locale, Transcript, document};
 use node_sockets::attachment_urls::{for_email, preview_for_email};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Event, EventBody, Party};
@@ -108,8 +108,8 @@ impl EmailContext {
         self.attribute("email").and_then(address).or_else(|| self.fact("email").and_then(address))
     }
 
-    fn reader(&self, site: &Site<'_>) -> Reader {
-        Reader::new(self.fact("language"), self.fact("timezone"), site.rules.language)
+    fn reader(&self, site: &Site<'_>) -> Locale {
+        Locale::new(self.fact("language"), self.fact("timezone"), site.rules.language)
     }
 
     /// The address to which `visitor` can reply, if the site accepts replies.
@@ -252,7 +252,7 @@ fn render_files(line: &Line, site: &Site<'_>, session: SessionId, now_ms: u64) -
 /// The messages as plain text and as HTML, newest last. If there are too many, the oldest are left out.
 fn render_messages(
     lines: &[Line],
-    reader: &Reader,
+    reader: &Locale,
     site: &Site<'_>,
     email: &Email,
     facts: &EmailContext,
@@ -287,7 +287,7 @@ fn render_messages(
 }
 
 /// The messages of one side among the events of an email, without recalled ones.
-fn messages(site: &Site<'_>, email: &Email, facts: &EmailContext, reader: &Reader, from_agents: bool) -> Vec<Line> {
+fn messages(site: &Site<'_>, email: &Email, facts: &EmailContext, reader: &Locale, from_agents: bool) -> Vec<Line> {
     let is_by_key = |seq: u64| facts.events.iter().any(|event| event.seq == seq && is_from_api_key(&event.body));
     let is_theirs = |line: &Line| match line.party {
         Party::Agent(_) | Party::Bot(_) => from_agents,
@@ -300,7 +300,7 @@ fn messages(site: &Site<'_>, email: &Email, facts: &EmailContext, reader: &Reade
 }
 
 /// The visitor's last message before the reply at `seq`, in the same conversation.
-fn question(site: &Site<'_>, facts: &EmailContext, reader: &Reader, seq: u64) -> Option<Line> {
+fn question(site: &Site<'_>, facts: &EmailContext, reader: &Locale, seq: u64) -> Option<Line> {
     if facts.chat.is_encrypted {
         return None;
     }
@@ -377,7 +377,7 @@ fn missed(site: &Site<'_>, email: &Email, facts: &EmailContext) -> Option<EmailP
 
 fn form(site: &Site<'_>, email: &Email, facts: &EmailContext) -> Option<EmailParts> {
     let to = Mailbox::new(None, address(&site.rules.forms_to)?);
-    let reader = Reader::new(None, None, site.rules.language);
+    let reader = Locale::new(None, None, site.rules.language);
     let (texts, [subject, about, details]) = (reader.texts, texts::form_email_texts(site.rules.language));
     let name = one_line(facts.name().unwrap_or(texts.visitor));
     let messages = messages(site, email, facts, &reader, false);
@@ -413,7 +413,7 @@ pub fn visitor_transcript(
     site: &Site<'_>,
     (session, events): (SessionId, &[Event]),
     cut: bool,
-    (reader, visitor): (&Reader, Option<&str>),
+    (reader, visitor): (&Locale, Option<&str>),
 ) -> Transcript {
     // The sender's name is better than the site's ID.
     let name = site.names.site.clone().filter(|name| name.as_str() != site.name).unwrap_or_else(|| site.sender());

@@ -297,7 +297,7 @@ fn visitor_transcript_omits_notes_and_shows_agents_as_the_site() {
         names: &DisplayNames::default(),
         replies_to: None,
     };
-    let reader = Reader::new(None, None, rules.language);
+    let reader = Locale::new(None, None, rules.language);
     let transcript = visitor_transcript(&site, (SESSION, &events), false, (&reader, None));
     let from: Vec<&str> = transcript.lines.iter().map(|line| line.from.as_str()).collect();
     assert_eq!(from, ["Visitor", "The shop"]);

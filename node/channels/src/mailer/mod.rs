@@ -40,9 +40,10 @@ use node_base::leader_tasks::LeaderTasks;
 use node_base::supervisor::next_turn;
 use node_services::app::App;
 use parking_lot::Mutex;
-use proto::ids::{ShardId, SiteId};
+use proto::ids::ShardId;
 use proto::log::command::{Command, Target};
 use proto::model::email::{Email, EmailChange};
+use proto::model::reader::Reader;
 use proto::peer::ShardReply;
 use proto::version::Feature;
 use std::collections::BTreeMap;
@@ -98,11 +99,11 @@ async fn requeue(app: &App) {
 }
 
 /// Lists a site's waiting emails in the shard. The result reflects every change that was acknowledged before the call.
-pub async fn waiting(shard: &Arc<Shard>, site: SiteId, limit: u32) -> ShardReply {
+pub async fn waiting(shard: &Arc<Shard>, reader: Reader, limit: u32) -> ShardReply {
     let limit = (limit as usize).min(LIST_MAX);
     let reply = |(emails, total): (Vec<Email>, u64)| ShardReply::Emails {
         emails: emails.into_iter().map(retries::describe).collect(),
         total,
     };
-    shard.read_or_halt(|state, rows| state.emails(rows, site, limit), reply).await
+    shard.read_or_halt(|state, rows| state.emails(rows, reader, limit), reply).await
 }

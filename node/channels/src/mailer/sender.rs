@@ -11,6 +11,8 @@ use crate::retries;
 use actix_web::web::Data;
 use channels::email::address;
 use channels::gate::{self, Recipient};
+#[expect(clippy::disallowed_types, reason = "delivery to channels and by email")]
+use chat::UnguardedReads;
 use chat::limits::LEASE_MS;
 use chat::{ChannelTask, OutgoingStep, OutgoingWork, SessionView};
 use cluster::meta::MetaState;

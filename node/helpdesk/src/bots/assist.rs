@@ -4,7 +4,7 @@
 
 use super::run;
 use crate::customers::directory::panel::known_or_session;
-use crate::tenant::Tenant;
+use crate::tenant::{AsReader, Tenant};
 use actix_web::HttpResponse;
 use actix_web::web::{Bytes, Data, Json, Path, ReqData};
 use bots::{KnowledgeBase, LastTurn};
@@ -21,13 +21,13 @@ use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_services::transcript;
-use node_sockets::calls::meta::unexpected;
 use node_sockets::calls::sessions::{SessionPath, SessionView, read_site_session};
-use node_sockets::calls::shards::call_session;
+use node_sockets::calls::shards::read_events;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{AgentRole, Event};
 use proto::model::desk::RoutingRequest;
-use proto::peer::{Page, ShardCall, ShardReply};
+use proto::model::reader::Reader;
+use proto::peer::Page;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -92,11 +92,8 @@ pub struct SuggestedReply {
 }
 
 /// The newest events of the session's last conversation.
-async fn last_conversation(app: &App, site: SiteId, session: SessionId) -> Result<Vec<Event>, Problem> {
-    let call = ShardCall::History { session, page: Page::Latest, limit: EVENTS_MAX, site: Some(site) };
-    let ShardReply::History { mut events, .. } = call_session(app, session, call).await? else {
-        return Err(unexpected());
-    };
+async fn last_conversation(app: &App, reader: Reader, session: SessionId) -> Result<Vec<Event>, Problem> {
+    let (mut events, _) = read_events(app, reader, session, Page::Latest, EVENTS_MAX).await?;
     let first = transcript::conversation(&events, None).map_or(0, |(first, _)| first);
     events.retain(|event| event.seq >= first);
     Ok(events)
@@ -146,13 +143,13 @@ async fn suggestions(
     Json(SuggestionsBody { text }): Json<SuggestionsBody>,
 ) -> Answer<Suggestions> {
     let site = caller.site;
-    let view = read_site_session(&app, site, &path.session).await?;
+    let view = read_site_session(&app, caller.reader(), &path.session).await?;
     let session = view.session;
     let bot_names = bots_for(&app, &bots, site, &view).await?;
     let query = text.clone().unwrap_or_default();
     let text = match text {
         Some(text) => text,
-        None => last_question(&last_conversation(&app, site, session).await?),
+        None => last_question(&last_conversation(&app, caller.reader(), session).await?),
     };
     let (articles_url, base, ranking) = run(&app, &bots, site, |bots, site| async move {
         let (base, ranking) = rank(&bots, &site, &text).await?;
@@ -244,17 +241,18 @@ impl AssistBody {
 async fn assist(
     app: Data<App>,
     bots: Data<Bots>,
-    Tenant(site): Tenant,
+    AsReader(reader): AsReader,
     path: Path<SessionPath>,
     Json(body): Json<AssistBody>,
 ) -> Result<HttpResponse, Problem> {
-    let view = read_site_session(&app, site, &path.session).await?;
+    let site = reader.site();
+    let view = read_site_session(&app, reader, &path.session).await?;
     let session = view.session;
     let bot_names = bots_for(&app, &bots, site, &view).await?;
     shedding::admit(Work::Llm)?;
     let llm = assist_llm(&bots, site)
         .ok_or_else(|| Problem::refused("agent assist is off: an admin can turn it on for an LLM"))?;
-    let events = last_conversation(&app, site, session).await?;
+    let events = last_conversation(&app, reader, session).await?;
     let ((mut task, name), question) = (body.task(&events)?, last_question(&events));
     metrics::counter!("chat_assist_requests_total", "task" => name).increment(1);
     // Every event but the last has at least one byte of the LLM's text, so the queue cannot fill up.

@@ -1,7 +1,7 @@
 //! The routes that let an agent take over a conversation from its bot, and let a custom bot answer.
 
 use crate::names::Named;
-use crate::tenant::Tenant;
+use crate::tenant::AsReader;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Path, ReqData};
 use node_base::http::problem::Problem;
@@ -50,7 +50,7 @@ fn no_bot() -> Problem {
 /// Succeeds even if the caller already has the conversation.
 async fn take_over(app: Data<App>, caller: ReqData<Caller>, path: Path<SessionPath>) -> Result<HttpResponse, Problem> {
     let Who::Agent { agent, .. } = caller.who else { return Err(Problem::refused("only agents can take over")) };
-    let view = read_site_session(&app, caller.site, &path.session).await?;
+    let view = read_site_session(&app, caller.reader(), &path.session).await?;
     if view.agent != Some(agent) {
         view.bot.as_ref().ok_or_else(no_bot)?;
         let (session, seen) = (view.session, view.head);
@@ -84,12 +84,13 @@ pub struct BotAnswerBody {
 async fn answer(
     app: Data<App>,
     bots: Data<Bots>,
-    Tenant(site): Tenant,
+    AsReader(reader): AsReader,
     path: Path<SessionPath>,
     Named(body): Named<BotAnswerBody>,
 ) -> Result<HttpResponse, Problem> {
+    let site = reader.site();
     let BotAnswerBody { question_seq, text, choices, handoff, team } = body;
-    let view = read_site_session(&app, site, &path.session).await?;
+    let view = read_site_session(&app, reader, &path.session).await?;
     let (session, bot) = (view.session, view.bot.as_ref().ok_or_else(no_bot)?.id);
     if !bots.bots_of(&bots.site(site)).iter().any(|known| known.id == bot && known.settings().webhook) {
         return Err(Problem::conflict("this conversation's bot is not a custom bot"));

@@ -3,7 +3,7 @@
 
 use super::{NamePath, settings};
 use crate::conversations::inbox::{ask_leaders, is_partial, merge};
-use crate::tenant::Tenant;
+use crate::tenant::AsReader;
 use actix_web::web::{Data, Json, Path};
 use futures_util::{StreamExt, stream};
 use knowledge::detect::{self, Phrases};
@@ -13,11 +13,12 @@ use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_services::transcript;
-use node_sockets::calls::shards::call_session;
+use node_sockets::calls::shards::read_events;
 use node_sockets::reads::inbox::{InboxRequest, PartialInboxPage, Sort};
-use proto::ids::{SessionId, SiteId};
+use proto::ids::SessionId;
 use proto::log::command::{AgentRole, Event, EventBody, Party};
-use proto::peer::{Page, ShardCall, ShardReply};
+use proto::model::reader::Reader;
+use proto::peer::Page;
 use serde::Serialize;
 use std::collections::HashSet;
 use utoipa::ToSchema;
@@ -47,13 +48,19 @@ pub struct FirstQuestions {
     pub partial: bool,
 }
 
-async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant, path: Path<NamePath>) -> Answer<FirstQuestions> {
+async fn list(
+    app: Data<App>,
+    bots: Data<Bots>,
+    AsReader(reader): AsReader,
+    path: Path<NamePath>,
+) -> Answer<FirstQuestions> {
+    let site = reader.site();
     let bot = settings::find(&app, &bots, site, &path.name).await?;
-    let request = InboxRequest::all(site, Sort::Last, CONVERSATIONS_MAX);
+    let request = InboxRequest::all(reader, Sort::Last, CONVERSATIONS_MAX);
     let pages: Vec<PartialInboxPage> = ask_leaders(&app, &request).await?;
     let mut partial = is_partial(&app, pages.iter().flat_map(|page| &page.shards));
     let (lines, _) = merge(pages, CONVERSATIONS_MAX);
-    let mut histories = stream::iter(lines).map(|line| latest_events(&app, site, line.session)).buffered(READS_MAX);
+    let mut histories = stream::iter(lines).map(|line| latest_events(&app, reader, line.session)).buffered(READS_MAX);
     let mut seen = HashSet::new();
     let mut questions = Vec::new();
     while questions.len() < QUESTIONS_MAX
@@ -66,10 +73,8 @@ async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant, path: Path
     Ok(Json(FirstQuestions { questions, partial }))
 }
 
-async fn latest_events(app: &App, site: SiteId, session: SessionId) -> Option<Vec<Event>> {
-    let call = ShardCall::History { session, page: Page::Latest, limit: EVENTS_MAX, site: Some(site) };
-    let Ok(ShardReply::History { events, .. }) = call_session(app, session, call).await else { return None };
-    Some(events)
+async fn latest_events(app: &App, reader: Reader, session: SessionId) -> Option<Vec<Event>> {
+    Some(read_events(app, reader, session, Page::Latest, EVENTS_MAX).await.ok()?.0)
 }
 
 /// The visitor's first question in the last conversation, as far as a bot would read it.

@@ -2,7 +2,7 @@
 //! Invariant: texts are read from their sessions for each request, so an erased or recalled question never appears.
 
 use super::{assist, run};
-use crate::tenant::Tenant;
+use crate::tenant::{AsReader, Tenant};
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json};
 use chat::Review;
@@ -16,11 +16,12 @@ use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_services::resources::{items, write_many};
 use node_services::transcript::lines;
-use node_sockets::calls::shards::call_session;
-use proto::ids::{SessionId, SiteId};
+use node_sockets::calls::shards::read_events;
+use proto::ids::SessionId;
 use proto::log::command::{AgentRole, Party};
+use proto::model::reader::Reader;
 use proto::model::resources::ItemKind;
-use proto::peer::{Page, ShardCall, ShardReply};
+use proto::peer::Page;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -76,12 +77,10 @@ pub struct ReviewQuestion {
 
 /// Reads a question and its reply. Returns `Ok(None)` if the question no longer exists, or is only the number of a
 /// choice.
-async fn read(app: &App, site: SiteId, review: &Review) -> Result<Option<ReviewQuestion>, Problem> {
+async fn read(app: &App, reader: Reader, review: &Review) -> Result<Option<ReviewQuestion>, Problem> {
     let Review { id, session, question_seq, closed_seq } = review.clone();
     let limit = (closed_seq + 1).saturating_sub(question_seq).clamp(1, EVENTS_MAX) as u32;
-    let call =
-        ShardCall::History { session, page: Page::After(question_seq.saturating_sub(1)), limit, site: Some(site) };
-    let ShardReply::History { events, .. } = call_session(app, session, call).await? else { return Ok(None) };
+    let (events, _) = read_events(app, reader, session, Page::After(question_seq.saturating_sub(1)), limit).await?;
     let role = |party| if matches!(party, Party::Agent(_)) { "agent" } else { "" }.to_owned();
     let (mut question, mut replies) = (String::new(), Vec::new());
     for line in lines(&events, false, role) {
@@ -98,12 +97,13 @@ async fn read(app: &App, site: SiteId, review: &Review) -> Result<Option<ReviewQ
     Ok(question.contains(char::is_alphabetic).then_some(ReviewQuestion { id, session, question, reply, at }))
 }
 
-async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<ReviewQueue> {
+async fn list(app: Data<App>, bots: Data<Bots>, AsReader(reader): AsReader) -> Answer<ReviewQueue> {
+    let site = reader.site();
     let newest =
         items(&app, site, ItemKind::Review).await?.into_iter().rev().filter_map(Review::of).take(QUESTIONS_MAX);
     let (app, mut questions, mut stale) = (&*app, Vec::new(), Vec::new());
     let mut reads = stream::iter(newest)
-        .map(|review| async move { (read(app, site, &review).await, review.id) })
+        .map(|review| async move { (read(app, reader, &review).await, review.id) })
         .buffered(READS_MAX);
     while let Some((found, id)) = reads.next().await {
         match found {

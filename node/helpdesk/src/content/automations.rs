@@ -3,7 +3,7 @@
 
 use crate::conversations::inbox::{ask_leaders, is_partial};
 use crate::names::Named;
-use crate::tenant::Tenant;
+use crate::tenant::{AsReader, Tenant};
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};
 use chat::limits::RULES_MAX;
@@ -131,11 +131,11 @@ async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<AutomationPath>
 
 async fn preview(
     app: Data<App>,
-    Tenant(site): Tenant,
+    AsReader(reader): AsReader,
     Named(settings): Named<AutomationSettings>,
 ) -> Answer<AutomationPreview> {
     settings.validate(&[], app.cluster.version())?;
-    let request = RulePreviewRequest { site, settings };
+    let request = RulePreviewRequest { reader, settings };
     let parts: Vec<PartialPreview> = ask_leaders(&app, &request).await?;
     let mut matches: Vec<(u64, SessionId)> = parts.iter().flat_map(|part| part.matches.iter().copied()).collect();
     matches.sort_unstable();

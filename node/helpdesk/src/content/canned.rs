@@ -268,7 +268,7 @@ async fn filled(
     query: Query<TeamQuery>,
 ) -> Answer<RenderedReply> {
     let team = team_filter(&app, caller.site, query.team.as_deref()).await?;
-    let view = read_site_session(&app, caller.site, &path.session).await?;
+    let view = read_site_session(&app, caller.reader(), &path.session).await?;
     let all =
         visible_replies(&app, &caller).await?.into_iter().filter(|(shortcut, _)| is_same(shortcut, &path.shortcut));
     let all: Vec<StoredReply> = all.map(|(_, reply)| reply).collect();

@@ -18,6 +18,7 @@ use proto::log::command::{Command, MetaCommand, Party};
 use proto::model::end_to_end::{
     Approval, Binary, KEY_BYTES_MAX, KEYS_DELETED_REASON, Keyring, KeyringChange, NewSiteKey,
 };
+use proto::model::reader::Reader;
 use proto::peer::ShardCall;
 use serde::Deserialize;
 use std::ops::RangeInclusive;
@@ -95,16 +96,19 @@ async fn reset(app: Data<App>, caller: ReqData<Caller>) -> Answer<Keyring> {
 }
 
 /// Closes the site's encrypted conversations in this state. Without keys, neither side could continue them.
+#[expect(clippy::disallowed_methods, reason = "it closes every encrypted conversation, and returns none")]
 async fn close_encrypted(app: &App, site: SiteId, state: SessionState) -> Result<(), Problem> {
+    let reader = Reader::system(Some(site));
     let (site, state, mut after) = (Some(site), Some(state), None);
     loop {
-        let request = SessionsRequest { site, state, agent: None, visitor: None, after, limit: LIMIT_MAX };
+        let request =
+            SessionsRequest { site, reader: Some(reader), state, agent: None, visitor: None, after, limit: LIMIT_MAX };
         let found = find_sessions(app, request).await;
         if !found.missing.is_empty() {
             return Err(Problem::unavailable("some conversations cannot be closed now, so the keys remain: try again"));
         }
         for session in found.sessions.into_iter().map(|line| line.session) {
-            let view = sessions::read_session(app, session).await?;
+            let view = sessions::read_session(app, reader, session).await?;
             if view.encrypted {
                 let reason = KEYS_DELETED_REASON.to_owned();
                 let close = Command::CloseIfUnchanged { session, by: Party::System, seen: view.head, reason };

@@ -2,7 +2,7 @@
 //! Invariant: a reader that resumes from a cursor gets every later event exactly once, and each session's events in
 //! order, even when leaders change.
 
-use crate::tenant::Tenant;
+use crate::tenant::AsReader;
 use actix_web::http::StatusCode;
 use actix_web::web::{Bytes, Data, Json, Query};
 use actix_web::{HttpMessage, HttpRequest, HttpResponse};
@@ -14,13 +14,14 @@ use node_services::http::event_schema::SessionEvent;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_services::http::stream_limits::StreamPermit;
-use node_sockets::calls::shards::call_shard;
+use node_sockets::calls::shards::read_shard;
 use node_sockets::connection::client_event;
 use proto::client;
-use proto::ids::{SiteId, VisitorId};
+use proto::ids::VisitorId;
 use proto::log::command::{AgentRole, Role};
+use proto::model::reader::Reader;
 use proto::peer::feed::{FeedItem, FeedPage};
-use proto::peer::{ShardCall, ShardReply};
+use proto::peer::{ConversationRead, ShardReply};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -133,10 +134,10 @@ struct EventBatch {
     is_behind: bool,
 }
 
-async fn read(app: &Data<App>, site: SiteId, cursor: &mut Cursor, limit: u32) -> Result<EventBatch, Problem> {
+async fn read(app: &Data<App>, reader: Reader, cursor: &mut Cursor, limit: u32) -> Result<EventBatch, Problem> {
     let shards = app.cluster.router.shards();
     let requests = shards.iter().zip(cursor.after.clone()).map(|(shard, after)| async move {
-        call_shard(app, *shard, ShardCall::Feed { site, after: after.unwrap_or(0), limit }).await
+        read_shard(&app.cluster, *shard, reader, ConversationRead::Feed { after: after.unwrap_or(0), limit }).await
     });
     let pages = futures_util::future::join_all(requests).await;
     if !pages.iter().any(|page| matches!(page, ShardReply::Feed(_))) {
@@ -173,7 +174,7 @@ fn view(app: &App, FeedItem { session, visitor, event, .. }: FeedItem) -> EventV
     EventView { id, visitor, event: client_event(session, visitor, &event, true).into_owned() }
 }
 
-async fn start_cursor(app: &Data<App>, site: SiteId, after: Option<&str>) -> Result<Cursor, Problem> {
+async fn start_cursor(app: &Data<App>, reader: Reader, after: Option<&str>) -> Result<Cursor, Problem> {
     let shards = app.cluster.router.shards();
     match after {
         None => Ok(Cursor { after: vec![None; shards.len()] }),
@@ -181,7 +182,8 @@ async fn start_cursor(app: &Data<App>, site: SiteId, after: Option<&str>) -> Res
             let mut after = Vec::with_capacity(shards.len());
             for shard in shards {
                 // No event has this number, so the reply contains only the position of the newest event.
-                let page = call_shard(app, shard, ShardCall::Feed { site, after: u64::MAX, limit: 1 }).await;
+                let page =
+                    read_shard(&app.cluster, shard, reader, ConversationRead::Feed { after: u64::MAX, limit: 1 }).await;
                 let ShardReply::Feed(page) = page else {
                     return Err(Problem::unavailable(format!(
                         "{shard} has no leader right now: try again in a moment"
@@ -198,7 +200,7 @@ async fn start_cursor(app: &Data<App>, site: SiteId, after: Option<&str>) -> Res
 
 async fn list(
     app: Data<App>,
-    Tenant(site): Tenant,
+    AsReader(reader): AsReader,
     query: Query<EventsQuery>,
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
@@ -211,18 +213,18 @@ async fn list(
     let header = |name: &str| request.headers().get(name).and_then(|value| value.to_str().ok());
     // A browser that reconnects sends its last cursor in this header.
     let after = header("last-event-id").or(query.after.as_deref());
-    let cursor = start_cursor(&app, site, after).await?;
+    let cursor = start_cursor(&app, reader, after).await?;
     let permit = request.extensions().get::<Permit>().copied().ok_or_else(node_sockets::calls::meta::unexpected)?;
     if header("accept").is_some_and(|types| types.to_ascii_lowercase().contains("text/event-stream")) {
-        return stream(app, site, cursor, limit, (permit, is_site_caller));
+        return stream(app, reader, cursor, limit, (permit, is_site_caller));
     }
     let wait = Duration::from_secs(wait_s);
-    Ok(HttpResponse::Ok().json(page(&app, site, cursor, limit, wait, permit).await?.into_inner()))
+    Ok(HttpResponse::Ok().json(page(&app, reader, cursor, limit, wait, permit).await?.into_inner()))
 }
 
 async fn page(
     app: &Data<App>,
-    site: SiteId,
+    reader: Reader,
     mut cursor: Cursor,
     limit: u32,
     wait: Duration,
@@ -230,7 +232,7 @@ async fn page(
 ) -> Answer<Events> {
     let until = Instant::now() + wait;
     loop {
-        let EventBatch { events, is_behind } = read(app, site, &mut cursor, limit).await?;
+        let EventBatch { events, is_behind } = read(app, reader, &mut cursor, limit).await?;
         if !permit.is_still_valid(app).await {
             return Err(Problem::new(StatusCode::UNAUTHORIZED, "this credential is no longer valid"));
         }
@@ -247,7 +249,7 @@ async fn page(
 
 struct Stream {
     app: Data<App>,
-    site: SiteId,
+    reader: Reader,
     cursor: Cursor,
     limit: u32,
     /// The stream ends at this time, so that the reader must authenticate again.
@@ -266,20 +268,20 @@ enum StreamSlot {
 
 fn stream(
     app: Data<App>,
-    site: SiteId,
+    reader: Reader,
     cursor: Cursor,
     limit: u32,
     (permit, is_site_caller): (Permit, bool),
 ) -> Result<HttpResponse, Problem> {
     // The streams of sites and those of operators have separate limits.
     let slot = match is_site_caller {
-        true => app.streams.sites.take(site).map(StreamSlot::Site),
+        true => app.streams.sites.take(reader.site()).map(StreamSlot::Site),
         false => app.streams.operators.clone().try_acquire_owned().ok().map(StreamSlot::Operator),
     };
     let slot = slot.ok_or_else(|| Problem::unavailable("too many streams are open: close one, or try again later"))?;
     let until = is_site_caller.then(|| Instant::now() + SITE_STREAM_DURATION);
     let (waiting, last_sent) = (VecDeque::new(), Instant::now());
-    let first = Stream { app, site, cursor, limit, until, waiting, last_sent, permit, _slot: slot };
+    let first = Stream { app, reader, cursor, limit, until, waiting, last_sent, permit, _slot: slot };
     let events = futures_util::stream::unfold(first, |mut stream| async move {
         let bytes = stream.next().await?;
         stream.last_sent = Instant::now();
@@ -308,7 +310,7 @@ impl Stream {
                 return Some(Bytes::from_static(b": still there\n\n"));
             }
             let mut is_behind = false;
-            match read(&self.app, self.site, &mut self.cursor, self.limit).await {
+            match read(&self.app, self.reader, &mut self.cursor, self.limit).await {
                 Ok(batch) => {
                     is_behind = batch.is_behind;
                     for (event, cursor) in batch.events {

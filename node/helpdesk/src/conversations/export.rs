@@ -1,12 +1,12 @@
 //! The route that returns many sessions with their events, tickets and customers, for `everdesk export`.
-//! Invariant: a response is complete, or the request fails. Only a session that is not the site's is left out.
+//! Invariant: a response is complete, or the request fails. Only a session that the reader does not see is left out.
 
 use super::emails::headers::{EmailHeadersView, emails_among};
 use super::inbox::{LinesQuery, session_ids};
 use super::tickets;
 use crate::customers::directory::if_exists;
 use crate::customers::directory::profile::{ExportedCustomer, exported_customers};
-use crate::tenant::Tenant;
+use crate::tenant::AsReader;
 use actix_web::web::{Data, Json, Query};
 use futures_util::future::try_join_all;
 use node_base::http::problem::Problem;
@@ -21,8 +21,9 @@ use node_sockets::calls::shards::read_history;
 use node_sockets::connection::client_event;
 use node_sockets::reads::tickets::TicketView;
 use proto::client;
-use proto::ids::{SessionId, SiteId};
+use proto::ids::SessionId;
 use proto::log::command::AgentRole;
+use proto::model::reader::Reader;
 use proto::peer::Page;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -61,14 +62,15 @@ pub struct ExportedSession {
     mailbox: Option<String>,
 }
 
-async fn sessions(app: Data<App>, Tenant(site): Tenant, query: Query<LinesQuery>) -> Answer<ExportedSessions> {
+async fn sessions(app: Data<App>, AsReader(reader): AsReader, query: Query<LinesQuery>) -> Answer<ExportedSessions> {
+    let site = reader.site();
     let ids = session_ids(&query.sessions)?;
-    let found = try_join_all(ids.iter().map(|session| read(&app, site, *session))).await?;
+    let found = try_join_all(ids.iter().map(|session| read(&app, reader, *session))).await?;
     let mut sessions: Vec<ExportedSession> = found.into_iter().flatten().collect();
     let ids: Vec<SessionId> = sessions.iter().map(|one| one.conversation.session).collect();
     let customers = Box::pin(exported_customers(&app, site, &ids)).await?;
     let with_ticket = sessions.iter().map(|one| &one.conversation).filter(|one| one.conversations > 0);
-    let tickets = tickets::by_sessions(&app, site, with_ticket.map(|one| one.session).collect()).await?;
+    let tickets = tickets::by_sessions(&app, reader, with_ticket.map(|one| one.session).collect()).await?;
     if tickets.partial {
         return Err(Problem::unavailable("a shard has no leader right now: try again in a moment"));
     }
@@ -80,11 +82,12 @@ async fn sessions(app: Data<App>, Tenant(site): Tenant, query: Query<LinesQuery>
 }
 
 /// Reads a session without its ticket and its customer.
-async fn read(app: &Data<App>, site: SiteId, session: SessionId) -> Result<Option<ExportedSession>, Problem> {
-    let view = if_exists(read_session(app, session).await)?.filter(|view| view.site == site);
+async fn read(app: &Data<App>, reader: Reader, session: SessionId) -> Result<Option<ExportedSession>, Problem> {
+    let site = reader.site();
+    let view = if_exists(read_session(app, reader, session).await)?;
     let Some(conversation) = view.map(|view| view.shown) else { return Ok(None) };
-    let events = read_history(app, site, session, Page::After(0)).await?;
-    let emails = Box::pin(emails_among(app, site, session, &events, false)).await?;
+    let events = read_history(app, reader, session, Page::After(0)).await?;
+    let emails = Box::pin(emails_among(app, reader, session, &events, false)).await?;
     let account = conversation.link.as_ref().and_then(|link| accounts::find(app, site, &link.account));
     let mailbox = account.filter(|account| account.platform.spec().name == "email");
     let mailbox = mailbox.map(|mailbox| mailbox.get("address").to_owned());

@@ -6,7 +6,7 @@ pub use super::leaders::{ask_leaders, is_partial};
 use super::time_range::time_range;
 use crate::conversations::search::ratings;
 use crate::names::{agent_filter, team_filter};
-use crate::tenant::Tenant;
+use crate::tenant::AsReader;
 use actix_web::web::{Data, Json, Query};
 use node_base::http::paging::id_of;
 use node_base::http::problem::Problem;
@@ -25,6 +25,7 @@ use node_sockets::site::desk::ChannelName;
 use proto::client::{InboxLine, SlaState};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{AgentRole, Target};
+use proto::model::reader::Reader;
 use serde::de::IntoDeserializer;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -134,8 +135,9 @@ pub struct InboxView {
     pub partial: bool,
 }
 
-pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>) -> Answer<InboxView> {
-    let mut request = request_of(&app, site, &query).await?;
+pub async fn list(app: Data<App>, AsReader(reader): AsReader, query: Query<InboxQuery>) -> Answer<InboxView> {
+    let site = reader.site();
+    let mut request = request_of(&app, reader, &query).await?;
     let lists_resolved = request.states.contains(&SessionState::Closed);
     let lists_ratings = request.states.is_empty() && request.rating.is_some();
     // These two filters match no closed conversation.
@@ -159,10 +161,11 @@ async fn add_numbers(app: &App, site: SiteId, lines: &mut [EarlierLine]) {
 }
 
 /// Validates a query, and resolves its names.
-pub async fn request_of(app: &Data<App>, site: SiteId, query: &InboxQuery) -> Result<InboxRequest, Problem> {
+pub async fn request_of(app: &Data<App>, reader: Reader, query: &InboxQuery) -> Result<InboxRequest, Problem> {
+    let site = reader.site();
     let (from_ms, to_ms) = time_range(app, site, query.from, query.to, query.zone.clone()).await?;
     let request = InboxRequest {
-        site,
+        reader,
         states: states(query.state.as_deref())?,
         agent: agent_filter(app, Some(site), query.agent.as_deref())?,
         team: team_filter(app, site, query.team.as_deref()).await?,
@@ -290,9 +293,9 @@ pub fn session_ids(text: &str) -> Result<Vec<SessionId>, Problem> {
     Ok(sessions)
 }
 
-async fn lines(app: Data<App>, Tenant(site): Tenant, query: Query<LinesQuery>) -> Answer<LinesView> {
+async fn lines(app: Data<App>, AsReader(reader): AsReader, query: Query<LinesQuery>) -> Answer<LinesView> {
     let sessions = session_ids(&query.sessions)?;
-    let found: Vec<Lines> = ask_leaders(&app, &LinesRequest { site, sessions: sessions.clone() }).await?;
+    let found: Vec<Lines> = ask_leaders(&app, &LinesRequest { reader, sessions: sessions.clone() }).await?;
     let partial = is_partial(&app, found.iter().flat_map(|found| &found.shards));
     let mut by_session: BTreeMap<SessionId, InboxLine> =
         found.into_iter().flat_map(|found| found.lines).map(|line| (line.session, line)).collect();

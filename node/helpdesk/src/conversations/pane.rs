@@ -7,7 +7,7 @@
 
 use super::emails::headers::{self, ConversationEmails};
 use super::leaders::ask_leaders_of;
-use super::reads::{agent_events, history_response, read_events};
+use super::reads::{agent_events, history_response};
 use super::tickets::from_own_shards;
 use crate::customers::directory::panel::{self, ConversationCustomer};
 use crate::customers::online::{self, OnlineView};
@@ -19,14 +19,16 @@ use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::event_schema::SessionEvent;
 use node_services::http::route::Route;
 use node_sockets::calls::sessions::{Conversation, SessionPath, parse_session_id, read_site_session};
+use node_sockets::calls::shards::read_events;
 use node_sockets::compression::has_secrets;
 use node_sockets::reads::inbox::LinesRequest;
 use node_sockets::reads::tickets::TicketView;
 use node_sockets::site::desk::ChannelName;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::client::{self, SlaClock};
-use proto::ids::{SessionId, SiteId};
+use proto::ids::SessionId;
 use proto::log::command::{AgentRole, Target};
+use proto::model::reader::Reader;
 use proto::peer::Page;
 use serde::de::IntoDeserializer;
 use serde::{Deserialize, Serialize};
@@ -115,7 +117,7 @@ async fn show(
     let mut history = Vec::new();
     let mut has_emails = false;
     if parts.has(PanePart::Conversation) || parts.has(PanePart::Emails) {
-        let view = read_site_session(&app, site, &path.session).await?.shown;
+        let view = read_site_session(&app, caller.reader(), &path.session).await?.shown;
         has_emails = parts.has(PanePart::Emails) && matches!(view.channel, ChannelName::Email);
         let after = query.after.unwrap_or(0).max(view.head.saturating_sub(EVENTS_MAX));
         let is_shown = parts.has(PanePart::Conversation);
@@ -123,7 +125,9 @@ async fn show(
         // The events and the emails share one page.
         let limit = if has_emails { HISTORY_LIMIT_MAX } else { count };
         if limit > 0 {
-            history = Box::pin(read_events(&app, site, session, Page::Before(view.head + 1), limit)).await?.0;
+            history = Box::pin(read_events(&app, caller.reader(), session, Page::Before(view.head + 1), limit as u32))
+                .await?
+                .0;
         }
         if is_shown {
             events = agent_events(&app, &view, &history[history.partition_point(|event| event.seq <= after)..]);
@@ -141,8 +145,8 @@ async fn show(
     let (emails, customer, ticket, sla, presence) = tokio::join!(
         parts.read(PanePart::Emails, emails),
         parts.read(PanePart::Customer, customer),
-        parts.read(PanePart::Ticket, Box::pin(ticket(&app, site, session))),
-        parts.read(PanePart::Sla, Box::pin(sla(&app, site, session))),
+        parts.read(PanePart::Ticket, Box::pin(ticket(&app, caller.reader(), session))),
+        parts.read(PanePart::Sla, Box::pin(sla(&app, caller.reader(), session))),
         parts.read(PanePart::Presence, presence),
     );
     // Emails have signed URLs.
@@ -152,19 +156,19 @@ async fn show(
     Ok(history_response(&request, &pane, is_secret).await)
 }
 
-async fn ticket(app: &App, site: SiteId, session: SessionId) -> Result<Option<PaneTicket>, Problem> {
-    let Some(ticket) = from_own_shards(app, site, vec![session]).await?.pop() else { return Ok(None) };
+async fn ticket(app: &App, reader: Reader, session: SessionId) -> Result<Option<PaneTicket>, Problem> {
+    let Some(ticket) = from_own_shards(app, reader, vec![session]).await?.pop() else { return Ok(None) };
     let mut linked = Vec::new();
     if !ticket.side && !ticket.linked.is_empty() {
-        linked = from_own_shards(app, site, ticket.linked.iter().copied().take(LINKS_MAX).collect()).await?;
+        linked = from_own_shards(app, reader, ticket.linked.iter().copied().take(LINKS_MAX).collect()).await?;
     }
     // A forward lists its original first. Another ticket's forward can also be linked to this one.
     linked.retain(|other| other.side && other.linked.first() == Some(&session));
     Ok(Some(PaneTicket { ticket, sides: linked.iter().map(|side| side.session).collect() }))
 }
 
-async fn sla(app: &App, site: SiteId, session: SessionId) -> Result<Option<SlaClock>, Problem> {
-    let request = LinesRequest { site, sessions: vec![session] };
+async fn sla(app: &App, reader: Reader, session: SessionId) -> Result<Option<SlaClock>, Problem> {
+    let request = LinesRequest { reader, sessions: vec![session] };
     let found = ask_leaders_of(app, vec![Target::Session(session)], &request).await?;
     Ok(found.iter().flat_map(|part| &part.lines).find_map(|line| line.sla))
 }

@@ -1,8 +1,8 @@
 //! The routes to list and read a site's conversations.
-//! Invariant: a session of another site looks like one that does not exist.
+//! Invariant: a session that the reader may not see looks like one that does not exist.
 
 use crate::names::agent_filter;
-use crate::tenant::Tenant;
+use crate::tenant::AsReader;
 use actix_web::web::{Data, Json, Path, Query};
 use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::try_join;
@@ -15,14 +15,14 @@ use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_sockets::calls::session_list::{SessionsRequest, find_sessions};
 use node_sockets::calls::sessions::{Conversation, SessionPath, SessionState, parse_session_id, read_site_session};
-use node_sockets::calls::shards::call_session;
+use node_sockets::calls::shards::read_events;
 use node_sockets::compression::{compressed, has_secrets};
 use node_sockets::connection::{client_event, with_names};
 use proto::client;
 use proto::client::limits::{HISTORY_LIMIT_DEFAULT, HISTORY_LIMIT_MAX};
-use proto::ids::{AgentId, SessionId, SiteId, VisitorId};
+use proto::ids::{AgentId, SessionId, VisitorId};
 use proto::log::command::{AgentRole, Event};
-use proto::peer::{Page, ShardCall, ShardReply};
+use proto::peer::Page;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -92,9 +92,11 @@ pub struct ConversationSummary {
     pub head: u64,
 }
 
-async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<ConversationsQuery>) -> Answer<Conversations> {
+async fn list(app: Data<App>, AsReader(reader): AsReader, query: Query<ConversationsQuery>) -> Answer<Conversations> {
+    let site = reader.site();
     let request = SessionsRequest {
         site: Some(site),
+        reader: Some(reader),
         state: query.state,
         agent: agent_filter(&app, Some(site), query.agent.as_deref())?,
         visitor: id_of("visitor", query.visitor.as_deref())?,
@@ -116,8 +118,8 @@ async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<ConversationsQu
     }))
 }
 
-async fn get_conversation(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Conversation> {
-    Ok(Json(read_site_session(&app, site, &path.session).await?.shown))
+async fn get_conversation(app: Data<App>, AsReader(reader): AsReader, path: Path<SessionPath>) -> Answer<Conversation> {
+    Ok(Json(read_site_session(&app, reader, &path.session).await?.shown))
 }
 
 #[derive(Debug, Deserialize, IntoParams)]
@@ -145,7 +147,7 @@ pub struct HistoryView {
 
 async fn events(
     app: Data<App>,
-    Tenant(site): Tenant,
+    AsReader(reader): AsReader,
     path: Path<SessionPath>,
     query: Query<HistoryQuery>,
     request: HttpRequest,
@@ -162,26 +164,11 @@ async fn events(
     };
     let session = parse_session_id(&path.session)?;
     // The reads run together. The history's error counts last, because it would reveal another site's session.
-    let history = async { Ok::<_, Problem>(Box::pin(read_events(&app, site, session, page, limit)).await) };
-    let (view, history) = try_join(Box::pin(read_site_session(&app, site, &path.session)), history).await?;
+    let history = async { Ok::<_, Problem>(Box::pin(read_events(&app, reader, session, page, limit as u32)).await) };
+    let (view, history) = try_join(Box::pin(read_site_session(&app, reader, &path.session)), history).await?;
     let (events, head) = history?;
     let page = HistoryView { events: agent_events(&app, &view.shown, &events), head };
     Ok(history_response(&request, &page, has_secrets(&page.events)).await)
-}
-
-/// Returns a page of events, and the session's head.
-pub(super) async fn read_events(
-    app: &App,
-    site: SiteId,
-    session: SessionId,
-    page: Page,
-    limit: u64,
-) -> Result<(Vec<Event>, u64), Problem> {
-    let call = ShardCall::History { session, page, limit: limit as u32, site: Some(site) };
-    match call_session(app, session, call).await? {
-        ShardReply::History { events, head } => Ok((events, head)),
-        _ => Err(node_sockets::calls::meta::unexpected()),
-    }
 }
 
 /// The events as agents see them.

@@ -5,7 +5,7 @@
 use super::time_range::time_range;
 use crate::conversations::inbox::states;
 use crate::names::{agent_filter, team_filter};
-use crate::tenant::Tenant;
+use crate::tenant::AsReader;
 use actix_web::web::{Data, Json, Query};
 use chat::limits::SCORE_MAX;
 use futures_util::future::try_join_all;
@@ -17,12 +17,13 @@ use node_services::http::extractors::Answer;
 use node_services::http::query::QueryTime;
 use node_services::http::route::Route;
 use node_sockets::calls::sessions::SessionState;
-use node_sockets::calls::shards::{call_shard, refusal};
+use node_sockets::calls::shards::{read_shard, refusal};
 use node_sockets::site::desk::ChannelName;
 use proto::ids::{AgentId, SessionId, ShardId, SiteId, VisitorId};
 use proto::log::command::{AgentRole, Party};
+use proto::model::reader::Reader;
 use proto::peer::search::{SaidBy, SearchHit, SearchPage, SearchPosition, SearchRequest};
-use proto::peer::{ShardCall, ShardReply};
+use proto::peer::{ConversationRead, ShardReply};
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::schema::{AnyOfBuilder, ObjectBuilder, SchemaType, Type};
 use utoipa::openapi::{RefOr, Schema};
@@ -249,7 +250,8 @@ impl Filters {
     }
 }
 
-async fn search(app: Data<App>, Tenant(site): Tenant, query: Query<SearchQuery>) -> Answer<SearchView> {
+async fn search(app: Data<App>, AsReader(reader): AsReader, query: Query<SearchQuery>) -> Answer<SearchView> {
+    let site = reader.site();
     let allow_partial = query.allow_partial.unwrap_or(false);
     let (from, to) = time_range(&app, site, query.from, query.to, query.zone.clone()).await?;
     let SearchQuery { q, by, agent, team, label, state, rating_min, rating_max, channel, after, limit, .. } =
@@ -273,7 +275,7 @@ async fn search(app: Data<App>, Tenant(site): Tenant, query: Query<SearchQuery>)
     // A shard that filters checks many candidates for each page, so it is asked only once.
     let is_filtered = request.has_conversation_filters() || !states.is_empty();
     let first_limit = if is_filtered { limit } else { first_limit(limit, shards.len()) };
-    let ask = |shard, request| search_shard(&app, shard, request, allow_partial);
+    let ask = |shard, request| search_shard(&app, reader, shard, request, allow_partial);
     let mut pages = Box::pin(read_pages(&shards, &request, first_limit, ask)).await?;
     for page in &mut pages {
         page.hits.retain(|hit| states.is_empty() || states.contains(&hit.standing.into()));
@@ -324,6 +326,7 @@ async fn read_pages<F: Future<Output = Result<Option<SearchPage>, Problem>>>(
 /// Returns `None` if a partial search skips the shard. It does not wait for one that has no leader.
 async fn search_shard(
     app: &App,
+    reader: Reader,
     shard: ShardId,
     request: SearchRequest,
     allow_partial: bool,
@@ -331,7 +334,7 @@ async fn search_shard(
     if allow_partial && !app.cluster.is_available(shard) {
         return Ok(None);
     }
-    match call_shard(app, shard, ShardCall::Search(Box::new(request))).await {
+    match read_shard(&app.cluster, shard, reader, ConversationRead::Search(Box::new(request))).await {
         ShardReply::SearchResults(page) => Ok(Some(page)),
         ShardReply::Refused(refused) => Err(refusal(&refused)),
         _ if allow_partial => Ok(None),

@@ -23,9 +23,10 @@ use node_services::http::{body, idempotency};
 use node_sockets::calls::meta::catch_up;
 use node_sockets::reads::tickets::{TicketTurn, TicketView};
 use node_sockets::site::{disk_guard, storage_quota};
-use proto::ids::{SessionId, SiteId};
+use proto::ids::SessionId;
 use proto::log::command::AgentRole;
 use proto::model::directory::DirectoryChange;
+use proto::model::reader::Reader;
 use proto::model::thread::EmailAddress;
 use std::sync::Arc;
 use std::time::Duration;
@@ -73,7 +74,7 @@ async fn create(app: Data<App>, caller: ReqData<Caller>, request: HttpRequest, p
             lookup::wait_for_reports(&app, caller.site, vec![(sender, details)]).await;
         }
     }
-    let view = Box::pin(numbered_ticket(&app, caller.site, intake.session())).await?;
+    let view = Box::pin(numbered_ticket(&app, caller.reader(), intake.session())).await?;
     if caller.can_read_conversations() {
         return Ok(Json(view));
     }
@@ -157,10 +158,11 @@ async fn contact_of(
 }
 
 /// The desk would number the ticket a moment later, when it reaches the queue.
-async fn numbered_ticket(app: &App, site: SiteId, session: SessionId) -> Result<TicketView, Problem> {
+async fn numbered_ticket(app: &App, reader: Reader, session: SessionId) -> Result<TicketView, Problem> {
+    let site = reader.site();
     directory::change(app, site, DirectoryChange::IssueNumber { session, conversation: 1 }).await?;
     for _ in 0..READS_MAX {
-        let found = by_sessions(app, site, vec![session]).await?.tickets.pop();
+        let found = by_sessions(app, reader, vec![session]).await?.tickets.pop();
         if let Some(ticket) = found.filter(|ticket| ticket.customer.is_some()) {
             return Ok(ticket);
         }

@@ -13,11 +13,13 @@ use node_sockets::calls::sessions::{SessionState, parse_session_id};
 use node_sockets::reads::inbox::{InboxRequest, LINES_MAX, LinesRequest, PartialInboxPage, Place, Sort};
 use node_sockets::reads::tickets::TicketView;
 use proto::client::InboxLine;
-use proto::ids::{SessionId, SiteId};
+use proto::ids::SessionId;
+use proto::model::reader::Reader;
 
 const LIMIT_DEFAULT: usize = 50;
 
-pub(super) async fn page(app: &App, site: SiteId, query: &TicketsQuery) -> Result<Tickets, Problem> {
+pub(super) async fn page(app: &App, reader: Reader, query: &TicketsQuery) -> Result<Tickets, Problem> {
+    let site = reader.site();
     let (from_ms, to_ms) = time_range(app, site, query.from, query.to, None).await?;
     let request = InboxRequest {
         states: states(query.state.as_deref())?,
@@ -25,7 +27,7 @@ pub(super) async fn page(app: &App, site: SiteId, query: &TicketsQuery) -> Resul
         from_ms,
         to_ms,
         after: id_of("after", query.after.as_deref())?,
-        ..InboxRequest::all(site, Sort::Last, query.limit.unwrap_or(LIMIT_DEFAULT))
+        ..InboxRequest::all(reader, Sort::Last, query.limit.unwrap_or(LIMIT_DEFAULT))
     };
     if !(1..=LINES_MAX).contains(&request.limit) {
         return Err(Problem::bad_request("limit must be 1 to 200"));
@@ -39,7 +41,7 @@ pub(super) async fn page(app: &App, site: SiteId, query: &TicketsQuery) -> Resul
         },
         (Some(_), Some(_)) => return Err(Problem::bad_request("specify either customer or user")),
     };
-    let details = by_sessions(app, site, lines.iter().map(|line| line.session).collect()).await?;
+    let details = by_sessions(app, reader, lines.iter().map(|line| line.session).collect()).await?;
     let with_line = |ticket: TicketView| {
         let line = lines.iter().find(|line| line.session == ticket.session)?;
         Some(TicketView { state: Some(line.state.into()), at_ms: Some(line.at_ms), agent: line.agent, ..ticket })
@@ -51,8 +53,8 @@ pub(super) async fn page(app: &App, site: SiteId, query: &TicketsQuery) -> Resul
 /// The index has no customers, so this reads and filters the rows of all their sessions.
 async fn of_customer(app: &App, request: &InboxRequest, customer: SessionId) -> Result<InboxView, Problem> {
     let mut all: PartialInboxPage = PartialInboxPage::default();
-    for sessions in all_sessions(app, request.site, customer).await?.chunks(LINES_MAX) {
-        let parts = ask_leaders(app, &LinesRequest { site: request.site, sessions: sessions.to_vec() }).await?;
+    for sessions in all_sessions(app, request.reader.site(), customer).await?.chunks(LINES_MAX) {
+        let parts = ask_leaders(app, &LinesRequest { reader: request.reader, sessions: sessions.to_vec() }).await?;
         all.shards = parts.iter().flat_map(|part| &part.shards).copied().collect();
         let lines = parts.into_iter().flat_map(|part| part.lines).filter(|line| matches(request, line));
         all.lines.extend(lines.map(|line| (place_of(&line), line)));

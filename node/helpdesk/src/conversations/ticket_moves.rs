@@ -20,6 +20,7 @@ use node_sockets::calls::shards::call_session;
 use node_sockets::reads::tickets::TicketView;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{AgentRole, Command, Party};
+use proto::model::reader::Reader;
 use proto::model::thread::{EmailAddress, EmailState};
 use proto::peer::ShardCall;
 use serde::{Deserialize, Serialize};
@@ -79,7 +80,7 @@ async fn merge(
     Json(MergeTicketBody { into, seen }): Json<MergeTicketBody>,
 ) -> Answer<MergedTicket> {
     let site = caller.site;
-    let view = read_site_session(&app, site, &path.session).await?;
+    let view = read_site_session(&app, caller.reader(), &path.session).await?;
     let session = view.session;
     if session == into {
         return Err(Problem::refused("into: choose another conversation"));
@@ -87,15 +88,15 @@ async fn merge(
     if is_erased(&view) {
         return Err(Problem::refused("this conversation was erased, so it cannot be merged"));
     }
-    if is_erased(&read_site_session(&app, site, &into.to_string()).await?) {
+    if is_erased(&read_site_session(&app, caller.reader(), &into.to_string()).await?) {
         return Err(Problem::refused("into: that conversation was erased, so choose another one"));
     }
-    let source = read_ticket(&app, site, session).await?;
-    let target = read_ticket(&app, site, into).await?;
+    let source = read_ticket(&app, caller.reader(), session).await?;
+    let target = read_ticket(&app, caller.reader(), into).await?;
     if !is_thread(&app, site, session).await? || !is_thread(&app, site, into).await? {
         call_session(&app, session, ShardCall::Propose(Command::LinkTicket { session, site, other: into })).await?;
         let ticket = wait_for(async || {
-            Ok(Some(read_ticket(&app, site, into).await?).filter(|target| target.linked.contains(&session)))
+            Ok(Some(read_ticket(&app, caller.reader(), into).await?).filter(|target| target.linked.contains(&session)))
         });
         return Ok(Json(MergedTicket { merged: false, ticket: ticket_for(&caller, ticket.await?) }));
     }
@@ -106,8 +107,8 @@ async fn merge(
     let command = Command::MergeTicket { session, site, by, into, seen: seen.unwrap_or(view.head) };
     call_session(&app, session, ShardCall::Propose(command)).await?;
     let ticket = wait_for(async || {
-        let target = read_ticket(&app, site, into).await?;
-        if read_ticket(&app, site, session).await?.merge_target != Some(into) {
+        let target = read_ticket(&app, caller.reader(), into).await?;
+        if read_ticket(&app, caller.reader(), session).await?.merge_target != Some(into) {
             return Err(Problem::conflict("one of the conversations changed during the merge: try again"));
         }
         Ok(target.merge_sources.contains(&session).then_some(target))
@@ -152,7 +153,7 @@ async fn change_customer(
     Json(body): Json<TicketCustomerBody>,
 ) -> Answer<TicketView> {
     let site = caller.site;
-    let view = read_site_session(&app, site, &path.session).await?;
+    let view = read_site_session(&app, caller.reader(), &path.session).await?;
     let session = view.session;
     check_owner(&caller, &view)?;
     // The new address would receive the subject and later replies.
@@ -168,7 +169,7 @@ async fn change_customer(
     if accounts::mailboxes(&app, site).iter().any(|own| own.get("address").eq_ignore_ascii_case(&address)) {
         return Err(Problem::refused("address: the customer must not be one of your mailboxes"));
     }
-    let linked = by_sessions(&app, site, read_ticket(&app, site, session).await?.linked).await?;
+    let linked = by_sessions(&app, caller.reader(), read_ticket(&app, caller.reader(), session).await?.linked).await?;
     if linked.partial {
         return Err(unavailable());
     }
@@ -178,7 +179,7 @@ async fn change_customer(
     Box::pin(email::change_customer(&NodeHost(app.clone()), &account, session, sides, contact)).await?;
     let is_changed = |state: &EmailState| state.contact == address && state.open.offered_customer.is_none();
     wait_for(async || Ok(email_state(&app, site, session).await?.filter(is_changed))).await?;
-    Ok(Json(read_ticket(&app, site, session).await?))
+    Ok(Json(read_ticket(&app, caller.reader(), session).await?))
 }
 
 /// A key that cannot read conversations learns no subject and no address.
@@ -201,8 +202,8 @@ async fn is_thread(app: &Data<App>, site: SiteId, session: SessionId) -> Result<
     Ok(email_state(app, site, session).await?.is_some_and(|state| state.thread.is_some()))
 }
 
-pub(super) async fn read_ticket(app: &App, site: SiteId, session: SessionId) -> Result<TicketView, Problem> {
-    let mut found = by_sessions(app, site, vec![session]).await?;
+pub(super) async fn read_ticket(app: &App, reader: Reader, session: SessionId) -> Result<TicketView, Problem> {
+    let mut found = by_sessions(app, reader, vec![session]).await?;
     found
         .tickets
         .pop()

@@ -4,7 +4,7 @@
 use super::inbox::{ask_leaders, is_partial, session_ids};
 use super::leaders::ask_leaders_of;
 use super::writes::SessionWriter;
-use crate::tenant::Tenant;
+use crate::tenant::AsReader;
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json, Path, Query, ReqData};
 use node_base::http::problem::Problem;
@@ -20,8 +20,9 @@ use node_sockets::calls::shards::call_session;
 use node_sockets::reads::inbox::Place;
 use node_sockets::reads::tickets::{PartialTickets, TicketPriority, TicketView, TicketsRequest};
 use node_sockets::site::desk::ChannelName;
-use proto::ids::{SessionId, SiteId};
+use proto::ids::SessionId;
 use proto::log::command::{AgentRole, Command, Target};
+use proto::model::reader::Reader;
 use proto::model::ticket::TicketChange;
 use proto::peer::ShardCall;
 use serde::{Deserialize, Serialize};
@@ -101,21 +102,21 @@ pub struct Tickets {
     pub partial: bool,
 }
 
-async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<TicketsQuery>) -> Answer<Tickets> {
+async fn list(app: Data<App>, AsReader(reader): AsReader, query: Query<TicketsQuery>) -> Answer<Tickets> {
     let found = match (query.sessions.as_deref(), query.number) {
-        (None, None) => Box::pin(super::ticket_list::page(&app, site, &query)).await?,
+        (None, None) => Box::pin(super::ticket_list::page(&app, reader, &query)).await?,
         _ if query.has_list_parameter() => {
             return Err(Problem::bad_request("sessions and number cannot be combined with filters or paging"));
         }
-        (Some(sessions), None) => by_sessions(&app, site, session_ids(sessions)?).await?,
-        (None, Some(number)) => by_number(&app, site, number).await?,
+        (Some(sessions), None) => by_sessions(&app, reader, session_ids(sessions)?).await?,
+        (None, Some(number)) => by_number(&app, reader, number).await?,
         _ => return Err(Problem::bad_request("specify either sessions or number")),
     };
     Ok(Json(found))
 }
 
-pub(crate) async fn by_sessions(app: &App, site: SiteId, sessions: Vec<SessionId>) -> Result<Tickets, Problem> {
-    let request = TicketsRequest { site, sessions, number: None };
+pub(crate) async fn by_sessions(app: &App, reader: Reader, sessions: Vec<SessionId>) -> Result<Tickets, Problem> {
+    let request = TicketsRequest { reader, sessions, number: None };
     let found: Vec<PartialTickets> = ask_leaders(app, &request).await?;
     let tickets = assemble(&request.sessions, &found);
     Ok(Tickets { tickets, next: None, partial: is_partial(app, found.iter().flat_map(|part| &part.shards)) })
@@ -124,11 +125,12 @@ pub(crate) async fn by_sessions(app: &App, site: SiteId, sessions: Vec<SessionId
 /// Like [`by_sessions`], but asks only the leaders that have these tickets, and fails if one is missing.
 pub(super) async fn from_own_shards(
     app: &App,
-    site: SiteId,
+    reader: Reader,
     sessions: Vec<SessionId>,
 ) -> Result<Vec<TicketView>, Problem> {
+    let site = reader.site();
     let targets = sessions.iter().copied().map(Target::Session).chain([Target::Desk(site)]).collect();
-    let request = TicketsRequest { site, sessions, number: None };
+    let request = TicketsRequest { reader, sessions, number: None };
     let found = ask_leaders_of(app, targets, &request).await?;
     Ok(assemble(&request.sessions, &found))
 }
@@ -146,14 +148,14 @@ fn assemble(sessions: &[SessionId], found: &[PartialTickets]) -> Vec<TicketView>
     sessions.iter().filter_map(ticket_of).collect()
 }
 
-async fn by_number(app: &App, site: SiteId, number: u64) -> Result<Tickets, Problem> {
-    let request = TicketsRequest { site, sessions: Vec::new(), number: Some(number) };
+async fn by_number(app: &App, reader: Reader, number: u64) -> Result<Tickets, Problem> {
+    let request = TicketsRequest { reader, sessions: Vec::new(), number: Some(number) };
     let found: Vec<PartialTickets> = ask_leaders(app, &request).await?;
     let Some((session, conversation, _)) = found.iter().find_map(|part| part.numbers.first().copied()) else {
         let partial = is_partial(app, found.iter().flat_map(|part| &part.shards));
         return Ok(Tickets { partial, ..Tickets::default() });
     };
-    let mut result = by_sessions(app, site, vec![session]).await?;
+    let mut result = by_sessions(app, reader, vec![session]).await?;
     // A restore may have lost the conversation.
     result.tickets.retain(|ticket| ticket.conversation >= conversation);
     for ticket in &mut result.tickets {

@@ -1,7 +1,7 @@
 //! The route that returns a session's transcript.
 //! Invariant: it has only what the customer sent or received. Anything else is added on request, and marked.
 
-use crate::tenant::Tenant;
+use crate::tenant::AsReader;
 use actix_web::web::{Data, Path, Query};
 use actix_web::{HttpRequest, HttpResponse};
 use chat::{Disclosure, Privacy};
@@ -11,7 +11,7 @@ use node_channels::mailer::site_email_settings;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::route::Route;
-use node_services::transcript::reader::{Reader, clock_and_names, visitor_name};
+use node_services::transcript::reader::{Locale, clock_and_names, visitor_name};
 use node_services::transcript::{Earlier, Format, Transcript, answer, lines, newest_with_earlier};
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::sessions::{SessionPath, SessionView, read_site_session};
@@ -58,12 +58,13 @@ pub struct TranscriptQuery {
 
 async fn transcript(
     app: Data<App>,
-    Tenant(site): Tenant,
+    AsReader(reader): AsReader,
     path: Path<SessionPath>,
     query: Query<TranscriptQuery>,
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
-    let view = read_site_session(&app, site, &path.session).await?;
+    let site = reader.site();
+    let view = read_site_session(&app, reader, &path.session).await?;
     let (mut events, cut) = newest_with_earlier(&app, &view, Earlier::All).await?;
     let notes = query.notes.unwrap_or(false);
     let third_parties = query.third_parties.unwrap_or(false);
@@ -78,7 +79,7 @@ async fn transcript(
     let foreign: BTreeSet<u64> = foreign.map(|event| event.seq).collect();
     let (clock, names) = clock_and_names(&app, site, &events).await;
     let (site, rules) = site_email_settings(&app, site)?;
-    let reader = Reader::new(query.language.as_deref(), query.zone.as_deref(), rules.language);
+    let locale = Locale::new(query.language.as_deref(), query.zone.as_deref(), rules.language);
     let mut lines = read_meta(&app, |state| {
         let name = |party| match party {
             Party::Visitor => "visitor".to_owned(),
@@ -87,7 +88,7 @@ async fn transcript(
         };
         lines(&events, notes, name)
     })?;
-    names.apply(&mut lines, visitor_name(&view).unwrap_or(reader.texts.visitor));
+    names.apply(&mut lines, visitor_name(&view).unwrap_or(locale.texts.visitor));
     let name = names.site.unwrap_or_else(|| site.clone());
     for line in &mut lines {
         // The customer has never seen an agent's username. A transcript with notes is for the team.
@@ -100,7 +101,7 @@ async fn transcript(
         }
     }
     let transcript = Transcript { site, name, session: view.session, cut, lines };
-    Ok(compressed(&request, answer(&app, &transcript, (&reader, &clock), query.format).await).await)
+    Ok(compressed(&request, answer(&app, &transcript, (&locale, &clock), query.format).await).await)
 }
 
 /// The current address of an email session's customer, and their former ones.

@@ -24,6 +24,7 @@ use node_sockets::calls::shards::{call_session, done, read_history};
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
 use proto::log::command::{AgentRole, Command, EventBody, Party, Target};
 use proto::model::action::Act;
+use proto::model::reader::Reader;
 use proto::peer::{Page, Refused, ShardCall, ShardReply};
 use proto::version::Feature;
 use serde::Deserialize;
@@ -120,7 +121,7 @@ impl<'a> SessionWriter<'a> {
         request: &HttpRequest,
     ) -> Result<SessionWriter<'a>, Problem> {
         let events = EventWriter::new(app, caller, request)?;
-        let view = read_site_session(app, caller.site, session).await?;
+        let view = read_site_session(app, caller.reader(), session).await?;
         Ok(SessionWriter {
             app,
             caller,
@@ -137,8 +138,10 @@ impl<'a> SessionWriter<'a> {
     pub async fn end(self) -> Conversation {
         let session = self.view.session;
         let current = match self.expected_assignee {
-            Some(expected_assignee) => wait_for_assignment(self.app, session, expected_assignee).await,
-            None => read_session(self.app, session).await,
+            Some(expected_assignee) => {
+                wait_for_assignment(self.app, self.view.reader, session, expected_assignee).await
+            }
+            None => read_session(self.app, self.view.reader, session).await,
         };
         current.unwrap_or(self.view).shown
     }
@@ -165,7 +168,7 @@ impl<'a> SessionWriter<'a> {
     pub async fn take_if_queued(&mut self, seen: Option<u64>) -> Result<u64, Problem> {
         let seen = seen.unwrap_or(self.view.head);
         if take_queued_ticket(self.app, self.caller, &self.view, seen).await? {
-            self.view = read_session(self.app, self.view.session).await?;
+            self.view = read_session(self.app, self.view.reader, self.view.session).await?;
             if self.is_own() {
                 return Ok(self.view.head);
             }
@@ -181,7 +184,7 @@ impl<'a> SessionWriter<'a> {
     /// # Errors
     /// The customer has written after event `read`, and the conversation was not closed before that.
     pub async fn check_read(&self, read: u64) -> Result<(), Problem> {
-        let events = read_history(self.app, self.caller.site, self.view.session, Page::After(read)).await?;
+        let events = read_history(self.app, self.view.reader, self.view.session, Page::After(read)).await?;
         let mut open = events.iter().take_while(|event| !matches!(event.body, EventBody::Closed { .. }));
         if open.any(|event| event.body.message_author() == Some(Party::Visitor) || event.body.is_visitors_edit()) {
             return Err(Problem::conflict("the customer has written since `seen`: read the message, and try again"));
@@ -269,7 +272,8 @@ impl<'a> SessionWriter<'a> {
             self.write_event("note", WriteKind::Act(Act::Note { text, mentions: Vec::new() })).await?;
         }
         let agent = if let Party::Agent(agent) = self.caller.party() { Some(agent) } else { None };
-        let actor = Actor { site, agent, can_manage_all, can_exceed_capacity: self.can_exceed_capacity };
+        let actor =
+            Actor { reader: self.view.reader, agent, can_manage_all, can_exceed_capacity: self.can_exceed_capacity };
         // The note must not hide that a teammate has taken the queued conversation just before it.
         let seen = if moves_in_queue { self.view.head } else { self.seen().max(self.view.head) };
         let (node, hub) = (self.app.cluster.clone(), self.app.hub.clone());
@@ -320,12 +324,13 @@ pub enum ExpectedAssignee {
 /// The session cannot be read.
 pub async fn wait_for_assignment(
     app: &App,
+    reader: Reader,
     session: SessionId,
     expected_assignee: ExpectedAssignee,
 ) -> Result<SessionView, Problem> {
     let until = Instant::now() + ASSIGNMENT_TIMEOUT;
     loop {
-        let view = read_session(app, session).await?;
+        let view = read_session(app, reader, session).await?;
         let is_expected = match expected_assignee {
             ExpectedAssignee::Is(agent) => owner_of(&view) == Some(agent),
             ExpectedAssignee::IsNot(agent) => view.agent != agent,

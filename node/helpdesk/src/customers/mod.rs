@@ -36,6 +36,7 @@ use node_sockets::reads::customers::{Customer, CustomerRequest};
 use node_sockets::reads::inbox::{InboxRequest, LINES_MAX, PartialInboxPage, Place, Sort};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{AgentRole, Target};
+use proto::model::reader::Reader;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -79,11 +80,12 @@ pub struct Customers {
     pub partial: bool,
 }
 
+#[expect(clippy::disallowed_methods, reason = "it lists customers' details, which the whole site shares")]
 async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<CustomersQuery>) -> Answer<Customers> {
     let request = InboxRequest {
         who: inbox::words("q", query.q.as_deref())?,
         after: id_of("after", query.after.as_deref())?,
-        ..InboxRequest::all(site, Sort::Last, query.limit.unwrap_or(LIMIT_DEFAULT))
+        ..InboxRequest::all(Reader::system(Some(site)), Sort::Last, query.limit.unwrap_or(LIMIT_DEFAULT))
     };
     if !(1..=LINES_MAX).contains(&request.limit) {
         return Err(Problem::bad_request("limit must be 1 to 200"));

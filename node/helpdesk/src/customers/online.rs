@@ -4,6 +4,8 @@
 
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Query};
+#[expect(clippy::disallowed_types, reason = "it reads only whether a visitor is blocked")]
+use chat::UnguardedReads;
 use cluster::node::ClusterNode;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;

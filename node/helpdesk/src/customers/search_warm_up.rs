@@ -72,7 +72,7 @@ async fn search_all(node: Arc<ClusterNode>, site: SiteId) {
             states: vec![SessionState::Closed],
             who: vec![UNUSED_NAME.to_owned()],
             after,
-            ..InboxRequest::all(site, Sort::Last, 1)
+            ..InboxRequest::all(site.into(), Sort::Last, 1)
         };
         let node = node.clone();
         let page = cluster::blocking(move || local_customers(&node, &request)).await;

@@ -31,6 +31,7 @@ use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{AgentRole, Command, MetaCommand, Party, Target};
 use proto::model::audit::AuditAction;
 use proto::model::customer::CustomerChange;
+use proto::model::reader::Reader;
 use proto::model::restore_record::RestoreRecord;
 use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
@@ -119,7 +120,7 @@ pub(super) async fn block_session(app: &App, session: SessionId, until_ms: Optio
 }
 
 async fn set_block(app: &Data<App>, caller: &Caller, session: &str, until_ms: Option<u64>) -> Answer<Conversation> {
-    let view = read_site_session(app, caller.site, session).await?;
+    let view = read_site_session(app, caller.reader(), session).await?;
     block_session(app, view.session, until_ms).await?;
     // Only a supervisor links an anonymous visitor, and blocks them on the customer's page.
     let is_known = view.identified || view.link.is_some();
@@ -130,7 +131,7 @@ async fn set_block(app: &Data<App>, caller: &Caller, session: &str, until_ms: Op
     {
         Box::pin(links::block_customer(app, caller.site, root, until_ms)).await?;
     }
-    Ok(Json(conversation_for(caller, read_session(app, view.session).await?.shown)))
+    Ok(Json(conversation_for(caller, read_session(app, caller.reader(), view.session).await?.shown)))
 }
 
 /// Refuses everything that the visitor sends from now on, on all channels of their customer.
@@ -160,22 +161,22 @@ fn visitor_session(site: SiteId, visitor: &str) -> Result<SessionId, Problem> {
     Ok(session_of(site, visitor))
 }
 
-pub(super) async fn view_of(app: &App, site: SiteId, visitor: &str) -> Result<SessionView, Problem> {
-    let view = read_session(app, visitor_session(site, visitor)?).await.map_err(|problem| match problem.status {
+pub(super) async fn view_of(app: &App, reader: Reader, visitor: &str) -> Result<SessionView, Problem> {
+    read_session(app, reader, visitor_session(reader.site(), visitor)?).await.map_err(|problem| match problem.status {
         404 => Problem::not_found("no such visitor"),
         _ => problem,
-    })?;
-    if view.site == site { Ok(view) } else { Err(Problem::not_found("no such visitor")) }
+    })
 }
 
 /// The sessions that were merged into this one, directly or through others. Each comes before the one that it was
 /// merged into.
+#[expect(clippy::disallowed_methods, reason = "sign-out and erasure cover all sessions, and return none")]
 pub(super) async fn earlier_sessions(app: &App, view: &SessionView) -> Result<Vec<SessionView>, Problem> {
     let (mut found, mut pending, mut seen) = (Vec::new(), view.merged.clone(), BTreeSet::from([view.session]));
     while let Some(session) = pending.pop() {
         // After a restore, a merged session can be missing, because its shard was backed up first.
         if seen.insert(session)
-            && let Some(earlier) = if_exists(read_session(app, session).await)?
+            && let Some(earlier) = if_exists(read_session(app, Reader::system(Some(view.site)), session).await)?
         {
             pending.extend(&earlier.merged);
             found.push(earlier);
@@ -186,8 +187,9 @@ pub(super) async fn earlier_sessions(app: &App, view: &SessionView) -> Result<Ve
 }
 
 /// Logs the visitor out on every device, e.g. after they used a shared computer or after an identity key has leaked.
+#[expect(clippy::disallowed_methods, reason = "sign-out and erasure cover all sessions, and return none")]
 async fn end_logins(app: Data<App>, Tenant(site): Tenant, path: Path<VisitorPath>) -> Result<HttpResponse, Problem> {
-    let view = view_of(&app, site, &path.visitor).await?;
+    let view = view_of(&app, Reader::system(Some(site)), &path.visitor).await?;
     let sessions: Vec<SessionId> =
         earlier_sessions(&app, &view).await?.iter().chain([&view]).map(|view| view.session).collect();
     for &session in &sessions {
@@ -271,6 +273,7 @@ async fn erase_many(app: Data<App>, caller: ReqData<Caller>, body: Json<EraseBod
     Ok(Json(Box::pin(erase_visitors(&app, caller.site, &body.visitors, body.scope)).await?))
 }
 
+#[expect(clippy::disallowed_methods, reason = "sign-out and erasure cover all sessions, and return none")]
 async fn erase_visitors(
     app: &Data<App>,
     site: SiteId,
@@ -282,7 +285,7 @@ async fn erase_visitors(
     let mut result = Erased::new(Vec::new());
     let mut sessions = Vec::new();
     for visitor in visitors {
-        match if_exists(view_of(app, site, visitor).await)? {
+        match if_exists(view_of(app, Reader::system(Some(site)), visitor).await)? {
             Some(view) => sessions.push(view.session),
             None => result.unknown.push(visitor.chars().take(64).collect()),
         }
@@ -301,7 +304,7 @@ async fn erase_visitors(
     }
     for session in sessions {
         // An earlier visitor's erasure may have included this one.
-        if let Some(view) = if_exists(read_session(app, session).await)? {
+        if let Some(view) = if_exists(read_session(app, Reader::system(Some(site)), session).await)? {
             Box::pin(erase_visitor(app, &view)).await?;
             result.erased.push(view.visitor);
         }
@@ -362,20 +365,21 @@ pub(super) async fn erase_batch(
 }
 
 /// `None` if the session does not exist.
+#[expect(clippy::disallowed_methods, reason = "sign-out and erasure cover all sessions, and return none")]
 async fn read_erasable(
     app: &App,
     site: SiteId,
     session: SessionId,
     batch: Batch,
 ) -> Result<Option<SessionView>, Problem> {
-    let view = if_exists(read_session(app, session).await)?;
+    let view = if_exists(read_session(app, Reader::system(Some(site)), session).await)?;
     if view.is_some() || batch != Batch::Threads {
         return Ok(view);
     }
     // A thread is pinned before it is created, so its first email may still be on its way.
     let tombstone = Command::Customer { session, site, change: Box::new(CustomerChange::Tombstone) };
     call_session(app, session, ShardCall::Propose(tombstone)).await?;
-    if_exists(read_session(app, session).await)
+    if_exists(read_session(app, Reader::system(Some(site)), session).await)
 }
 
 /// A session that is about to be erased.
@@ -440,6 +444,7 @@ pub(super) async fn record_erasures(app: &App, sessions: Vec<SessionId>, seal: O
 
 /// Closes a session and erases it up to its newest event, in as many steps as needed. Under a seal, the shard closes it
 /// and decides when the erasure is complete, because another node may have done it already.
+#[expect(clippy::disallowed_methods, reason = "sign-out and erasure cover all sessions, and return none")]
 async fn erase_session(app: &App, view: &SessionView, seal: Option<Seal>) -> Result<(), Problem> {
     let (session, site) = (view.session, view.site);
     let shard = app.cluster.router.shard_of(Target::Session(session));
@@ -457,11 +462,11 @@ async fn erase_session(app: &App, view: &SessionView, seal: Option<Seal>) -> Res
         match call_shard(app, shard, ShardCall::Propose(command)).await {
             ShardReply::Refused(Refused::Changed) if seal.is_none() && tries < CLOSE_TRIES => {
                 tries += 1;
-                let (by, view) = (Party::System, read_session(app, session).await?);
+                let (by, view) = (Party::System, read_session(app, Reader::system(Some(site)), session).await?);
                 let close = Command::CloseIfUnchanged { session, by, seen: view.head, reason: reason.to_owned() };
                 call_session(app, session, ShardCall::Propose(close)).await?;
                 // This includes the event that closed the conversation.
-                upto = read_session(app, session).await?.head;
+                upto = read_session(app, Reader::system(Some(site)), session).await?.head;
             }
             ShardReply::Done if seal.is_some() => return Ok(()),
             ShardReply::Sent { seq, .. } if seal.is_none() && seq >= upto => return Ok(()),

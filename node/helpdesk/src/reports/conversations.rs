@@ -9,7 +9,7 @@ use super::query::ReportQuery;
 use super::sheet::{self, BYTE_ORDER_MARK, Sheet, SheetLanguage, Words, number_cell, seconds_cell, text_cell};
 use crate::conversations::inbox::{self, InboxQuery};
 use crate::conversations::tickets;
-use crate::tenant::Tenant;
+use crate::tenant::AsReader;
 use actix_web::HttpResponse;
 use actix_web::web::{Bytes, Data, Query};
 use chat::PastPosition;
@@ -118,7 +118,12 @@ pub struct ExportQuery {
     mailbox: Option<String>,
 }
 
-async fn export(app: Data<App>, Tenant(site): Tenant, query: Query<ExportQuery>) -> Result<HttpResponse, Problem> {
+async fn export(
+    app: Data<App>,
+    AsReader(reader): AsReader,
+    query: Query<ExportQuery>,
+) -> Result<HttpResponse, Problem> {
+    let site = reader.site();
     let ExportQuery { from, to, zone, language, state, team, agent, label, channel, mailbox } = query.into_inner();
     let (_, zone) = reports::time_zone(&app, site, zone).await?;
     let now_ms = cluster::shard::now_ms();
@@ -135,7 +140,7 @@ async fn export(app: Data<App>, Tenant(site): Tenant, query: Query<ExportQuery>)
         "state": state, "team": team, "agent": agent, "label": label, "channel": channel, "mailbox": mailbox,
     });
     let query = InboxQuery::deserialize(&query).map_err(|error| Problem::bad_request(error.to_string()))?;
-    let request = inbox::request_of(&app, site, &query).await?;
+    let request = inbox::request_of(&app, reader, &query).await?;
     let shards = app.cluster.router.shards().into_iter().filter(|_| app.cluster.has(Feature::PastConversations));
     let merge = Merge::new(&shards.collect::<Vec<_>>(), from_ms, request.to_ms.unwrap_or(u64::MAX), now_ms);
     let mut export = Export { app, request, sheet, merge, _permit: permit };
@@ -285,7 +290,7 @@ async fn read(app: &App, request: &InboxRequest, cursor: Cursor) -> Result<List,
         }
     };
     let keys: Vec<(SessionId, u64)> = conversations.iter().map(|one| (one.session, one.conversation)).collect();
-    let site = request.site;
+    let site = request.reader.site();
     let numbers = if keys.is_empty() {
         Vec::new()
     } else if app.cluster.has(Feature::PastConversations) {
@@ -302,7 +307,7 @@ async fn read(app: &App, request: &InboxRequest, cursor: Cursor) -> Result<List,
 async fn read_inbox(app: &App, request: &InboxRequest) -> Result<(Vec<ConversationSummary>, Option<Place>), Problem> {
     let view = inbox::read_page(app, request).await?;
     let sessions = view.lines.iter().map(|line| line.session).collect();
-    let request = ConversationTimesRequest { site: request.site, sessions };
+    let request = ConversationTimesRequest { reader: request.reader, sessions };
     // Conversations that were closed before version 4 have no times.
     let times: BTreeMap<_, _> = ask_all(app, &request).await.into_iter().flat_map(|(_, found)| found).collect();
     if view.partial || times.len() != view.lines.len() {
@@ -311,7 +316,7 @@ async fn read_inbox(app: &App, request: &InboxRequest) -> Result<(Vec<Conversati
     // The inbox still lists an erased conversation, without a text.
     let blank = view.lines.iter().filter(|line| line.state == Standing::Closed && line.text.is_empty());
     let erased = erased_among(app, blank.map(|line| (line.session, line.at_ms)).collect()).await?;
-    let found = Box::pin(tickets::by_sessions(app, request.site, request.sessions)).await?;
+    let found = Box::pin(tickets::by_sessions(app, request.reader, request.sessions)).await?;
     if found.partial {
         return Err(Problem::unavailable("a shard has no leader right now: try again in a moment"));
     }

@@ -3,7 +3,7 @@
 
 use super::{Plan, ReportQuery};
 use crate::conversations::inbox::{ask_leaders, is_partial, merge};
-use crate::tenant::Tenant;
+use crate::tenant::AsReader;
 use actix_web::web::{Data, Json, Query};
 use chat::text::is_same;
 use futures_util::future::try_join_all;
@@ -23,6 +23,7 @@ use node_sockets::site::desk::ChannelName;
 use proto::client::InboxLine;
 use proto::ids::{BotId, SessionId, ShardId, SiteId};
 use proto::log::command::{AgentRole, Target};
+use proto::model::reader::Reader;
 use proto::peer::drilldown::{DrilldownFilter, DrilldownMetric};
 use proto::peer::report::ReportKind;
 use serde::{Deserialize, Serialize};
@@ -108,7 +109,8 @@ pub struct DrilldownEntry {
     pub line: Option<InboxLine>,
 }
 
-async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<DrilldownQuery>) -> Answer<DrilldownView> {
+async fn list(app: Data<App>, AsReader(reader): AsReader, query: Query<DrilldownQuery>) -> Answer<DrilldownView> {
+    let site = reader.site();
     let DrilldownQuery { metric, from, to, zone, team, agent, label, channel, mailbox, bot, variant, after, limit } =
         query.into_inner();
     let bot = id_of::<BotId>("bot", bot.as_deref())?;
@@ -128,7 +130,7 @@ async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<DrilldownQuery>
     });
     let (counted, next) = merge(try_join_all(pages).await?, limit);
     let counted = without_erased(&app, counted).await?;
-    let lines = lines_of(&app, site, &counted).await?;
+    let lines = lines_of(&app, reader, &counted).await?;
     let entry = |Counted { session, at_ms, count }: Counted| DrilldownEntry {
         session,
         at_ms,
@@ -189,9 +191,9 @@ pub(super) async fn erased_among(app: &App, times: Vec<(SessionId, u64)>) -> Res
     Ok(try_join_all(requests).await?.concat())
 }
 
-async fn lines_of(app: &App, site: SiteId, counted: &[Counted]) -> Result<BTreeMap<SessionId, InboxLine>, Problem> {
+async fn lines_of(app: &App, reader: Reader, counted: &[Counted]) -> Result<BTreeMap<SessionId, InboxLine>, Problem> {
     let sessions: BTreeSet<SessionId> = counted.iter().map(|counted| counted.session).collect();
-    let request = LinesRequest { site, sessions: sessions.into_iter().collect() };
+    let request = LinesRequest { reader, sessions: sessions.into_iter().collect() };
     let found: Vec<Lines> = ask_leaders(app, &request).await?;
     if is_partial(app, found.iter().flat_map(|found| &found.shards)) {
         return Err(Problem::unavailable("a shard has no leader right now: try again in a moment"));

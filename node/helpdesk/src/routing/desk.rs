@@ -4,7 +4,7 @@
 
 use crate::names::{Named, agent_of, team_of};
 use crate::site_cache::{SiteCache, max_age};
-use crate::tenant::Tenant;
+use crate::tenant::{AsReader, Tenant};
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query, ReqData};
 use chat::limits::CAPACITY_DEFAULT;
@@ -20,14 +20,14 @@ use node_services::http::updates::{conflict, retry_on_conflict};
 use node_services::resources;
 use node_sockets::calls::ask::{ask, leader_of};
 use node_sockets::calls::meta::read_meta;
-use node_sockets::calls::shards::call_shard;
+use node_sockets::calls::shards::{call_shard, read_shard};
 use node_sockets::site::desk::{DeskRequest, DeskView, Seat, Team, TeamView};
 use proto::client::limits::QUEUE_LIMIT_MAX;
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
 use proto::log::command::{AgentRole, Command, Role, Target};
 use proto::model::ownership::OwnershipChange;
 use proto::model::resources::ItemKind;
-use proto::peer::{Refused, ShardCall, ShardReply};
+use proto::peer::{ConversationRead, Refused, ShardCall, ShardReply};
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -206,13 +206,14 @@ pub(crate) fn with_seats(desk: &DeskView, is_wanted: impl Fn(AgentId) -> bool) -
     DeskView { teams: desk.teams.clone(), seats, rules: desk.rules.clone(), ..*desk }
 }
 
-pub async fn queue(app: Data<App>, Tenant(site): Tenant, query: Query<QueueQuery>) -> Answer<QueueView> {
+pub async fn queue(app: Data<App>, AsReader(reader): AsReader, query: Query<QueueQuery>) -> Answer<QueueView> {
+    let site = reader.site();
     let limit = query.limit.unwrap_or(50);
     if !(1..=QUEUE_LIMIT_MAX as u32).contains(&limit) {
         return Err(Problem::bad_request("limit must be 1 to 200"));
     }
     let shard = app.cluster.router.shard_of(Target::Desk(site));
-    match call_shard(&app, shard, ShardCall::Queue { site, limit }).await {
+    match read_shard(&app.cluster, shard, reader, ConversationRead::Queue { limit }).await {
         ShardReply::Queue { waiting, total } => {
             let view = |one: proto::peer::Waiting| WaitingView {
                 session: one.session,

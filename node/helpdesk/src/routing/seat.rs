@@ -202,7 +202,7 @@ pub struct MentionPath {
 /// Succeeds even if there was no such mention.
 async fn dismiss(app: Data<App>, caller: ReqData<Caller>, path: Path<MentionPath>) -> Result<HttpResponse, Problem> {
     let agent = me(&caller)?;
-    let session = read_site_session(&app, caller.site, &path.session).await?.session;
+    let session = read_site_session(&app, caller.reader(), &path.session).await?.session;
     call_agent(&app, agent, Command::DismissMention { agent, session, seq: path.seq }).await?;
     Ok(HttpResponse::NoContent().finish())
 }
@@ -234,7 +234,7 @@ async fn decline(
 ) -> Answer<Conversation> {
     let offer = body.offer;
     let command = |site, agent, session| Command::Decline { site, agent, session, offer };
-    Ok(Json(read_session(&app, call_desk(&app, &caller, &path, command).await?).await?.shown))
+    Ok(Json(read_session(&app, caller.reader(), call_desk(&app, &caller, &path, command).await?).await?.shown))
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -251,7 +251,7 @@ async fn take(
     body: Json<TakeBody>,
 ) -> Answer<Conversation> {
     let (agent, site) = (me(&caller)?, caller.site);
-    let session = read_site_session(&app, site, &path.session).await?.session;
+    let session = read_site_session(&app, caller.reader(), &path.session).await?.session;
     let (node, conversation) = (app.cluster.clone(), body.conversation);
     let taken = app.on_cluster_runtime(async move {
         conversation_actions::take(&node, (site, agent), (session, conversation)).await
@@ -260,13 +260,13 @@ async fn take(
         done(reply)?;
         return Err(unexpected());
     }
-    Ok(Json(read_session(&app, session).await?.shown))
+    Ok(Json(read_session(&app, caller.reader(), session).await?.shown))
 }
 
 /// Waits until the caller has the conversation, and returns it.
 async fn wait_until_assigned(app: &App, caller: &Caller, session: SessionId) -> Answer<Conversation> {
     let agent = me(caller)?;
-    let view = wait_for_assignment(app, session, ExpectedAssignee::Is(agent)).await?;
+    let view = wait_for_assignment(app, caller.reader(), session, ExpectedAssignee::Is(agent)).await?;
     if view.agent.is_none() && view.conversation.is_some() {
         return Err(Problem::unavailable("the conversation is still being assigned to you: check again in a moment"));
     }
@@ -281,7 +281,7 @@ async fn call_desk(
     command: impl FnOnce(proto::ids::SiteId, AgentId, SessionId) -> Command,
 ) -> Result<SessionId, Problem> {
     let (agent, site) = (me(caller)?, caller.site);
-    let session = read_site_session(app, site, &path.session).await?.session;
+    let session = read_site_session(app, caller.reader(), &path.session).await?.session;
     let shard = app.cluster.router.shard_of(Target::Desk(site));
     let command = command(site, agent, session);
     done(call_shard(app, shard, ShardCall::Propose(command)).await)?;
@@ -308,7 +308,7 @@ async fn cursor(
     body: Json<CursorBody>,
 ) -> Answer<CursorBody> {
     me(&caller)?;
-    let session = read_site_session(&app, caller.site, &path.session).await?.session;
+    let session = read_site_session(&app, caller.reader(), &path.session).await?.session;
     let CursorBody { received, read } = body.into_inner();
     let command = Command::Cursor { session, party: caller.party(), received, read };
     match call_session(&app, session, ShardCall::Propose(command)).await? {
@@ -332,7 +332,7 @@ async fn typing(
     body: Json<TypingBody>,
 ) -> Result<HttpResponse, Problem> {
     let agent = me(&caller)?;
-    let view = read_site_session(&app, caller.site, &path.session).await?;
+    let view = read_site_session(&app, caller.reader(), &path.session).await?;
     let session = view.session;
     if view.channel == ChannelName::Email {
         replying::set(caller.site, Replying { session, agent }, body.on);

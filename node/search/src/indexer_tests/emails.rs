@@ -78,7 +78,8 @@ async fn snippets(node: &Node, indexer: &ReplicaIndexer, text: &str) -> Vec<Stri
         after: None,
         limit: 10,
     };
-    let reply = answer(&node.shard(), Some(indexer.searchable()), &Semaphore::new(1), &request).await;
+    let reply =
+        answer(&node.shard(), Some(indexer.searchable()), &Semaphore::new(1), request.site.into(), &request).await;
     let ShardReply::SearchResults(page) = reply else { panic!("{reply:?}") };
     let mark = |(text, is_found): (String, bool)| if is_found { format!("[{text}]") } else { text };
     page.hits.into_iter().map(|hit| hit.snippet.into_iter().map(mark).collect()).collect()

@@ -15,6 +15,7 @@ use node_base::http::problem::Problem;
 use node_sockets::attachment_urls;
 use proto::ids::{AttachmentId, SessionId};
 use proto::model::attachment::Attachment;
+use proto::model::reader::Reader;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use utoipa::IntoParams;
@@ -39,6 +40,7 @@ pub struct HtmlQuery {
 }
 
 /// `GET /v1/emails/{session}/{attachment}`.
+#[expect(clippy::disallowed_methods, reason = "a signed URL or an export has granted access to the email")]
 pub async fn show(
     app: Data<App>,
     path: Path<(String, String)>,
@@ -48,7 +50,7 @@ pub async fn show(
     let id: AttachmentId = path.1.parse().map_err(|_| unknown())?;
     let signature = query.until.zip(query.sign.as_deref()).ok_or_else(unauthorized)?;
     let (signed_path, now_ms) = (attachment_urls::html_path(session, id), cluster::shard::now_ms());
-    let file = find_attachment(&app, session, id, None).await?.map(|state| state.attachment);
+    let file = find_attachment(&app, Reader::system(None), session, id, None).await?.map(|state| state.attachment);
     let file = file.filter(|file| attachment_urls::is_valid(file.secret, &signed_path, signature, now_ms));
     let file = file.ok_or_else(unauthorized)?;
     let has_remote = query.images == Some(true);
@@ -64,6 +66,7 @@ pub async fn show(
 /// Reads an email's HTML as a sanitized page with its inline images, for a caller who may read the session.
 /// # Errors
 /// It was deleted, or cannot be read now.
+#[expect(clippy::disallowed_methods, reason = "a signed URL or an export has granted access to the email")]
 pub async fn read_email_html(
     app: &Data<App>,
     session: SessionId,
@@ -73,7 +76,7 @@ pub async fn read_email_html(
     let html = String::from_utf8_lossy(&Box::pin(read_file(app, session, file)).await?).into_owned();
     let (mut inline, mut room) = (BTreeMap::new(), INLINE_IMAGES_BYTES_MAX);
     for id in inline_images(&html).into_iter().take(INLINE_IMAGES_MAX) {
-        let image = find_attachment(app, session, id, None).await?.map(|state| state.attachment);
+        let image = find_attachment(app, Reader::system(None), session, id, None).await?.map(|state| state.attachment);
         if let Some(image) = image.filter(|image| image.is_image() && image.bytes <= room) {
             room -= image.bytes;
             let bytes = Box::pin(read_file(app, session, &image)).await?;

@@ -31,11 +31,12 @@ use actix_web::ResponseError;
 use actix_web::http::header::{self, HeaderMap};
 use actix_web::web::{self, ServiceConfig};
 use node_base::http::problem::Problem;
-use node_sockets::calls::shards::{call_shard, done};
+use node_sockets::calls::shards::{done, read_shard};
 use proto::ids::{AttachmentId, SessionId};
 use proto::log::command::{Target, TokenHash};
 use proto::model::attachment::AttachmentState;
-use proto::peer::{Refused, ShardCall, ShardReply};
+use proto::model::reader::Reader;
+use proto::peer::{ConversationRead, Refused, ShardReply};
 
 /// The media types in which images are stored.
 const IMAGES: &[&str] = &["image/png", "image/jpeg", "image/gif"];
@@ -126,12 +127,13 @@ fn unknown() -> Problem {
 /// The token is not the visitor's, or the leader is unavailable.
 pub async fn find_attachment(
     app: &App,
+    reader: Reader,
     session: SessionId,
     attachment: AttachmentId,
     token: Option<TokenHash>,
 ) -> Result<Option<AttachmentState>, Problem> {
     let shard = app.cluster.router.shard_of(Target::Session(session));
-    match call_shard(app, shard, ShardCall::Attachment { session, attachment, token }).await {
+    match read_shard(&app.cluster, shard, reader, ConversationRead::Attachment { session, attachment, token }).await {
         ShardReply::Attachment(state) => Ok(Some(*state)),
         ShardReply::Refused(Refused::AttachmentInvalid) => Ok(None),
         ShardReply::Refused(Refused::BadToken | Refused::UnknownSession) if token.is_some() => Err(unauthorized()),

@@ -23,6 +23,7 @@ use proto::ids::{AttachmentId, SessionId};
 use proto::log::command::{AgentRole, Party, SecretBytes, Target};
 use proto::model::archive::{FILE_OBJECT_BYTES, FILE_PART_BYTES, FileObject};
 use proto::model::attachment::{Attachment, AttachmentState, CHUNK_BYTES_MAX, Variant};
+use proto::model::reader::Reader;
 use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::Deserialize;
 use utoipa::IntoParams;
@@ -124,7 +125,7 @@ async fn serve(
         }
         RequestedRange::Unsatisfiable => return Ok(range_not_satisfiable(bytes)),
     };
-    let mut reader = Reader { app, wanted, end: range.end, at: range.start, objects: Vec::new() };
+    let mut reader = FileReader { app, wanted, end: range.end, at: range.start, objects: Vec::new() };
     reader.objects = reader.objects_of(state);
     // Read the first part before the response begins, because the archive may not be available.
     let first = reader.next().await?;
@@ -177,13 +178,14 @@ pub async fn stream_file(
     file: &Attachment,
 ) -> Result<LocalBoxStream<'static, Result<Bytes, Problem>>, Problem> {
     let wanted = AttachmentRequest { session, id: file.id, as_image: false, variant: Variant::Whole };
-    let mut reader = Reader { app: app.clone(), wanted, end: file.bytes, at: 0, objects: Vec::new() };
+    let mut reader = FileReader { app: app.clone(), wanted, end: file.bytes, at: 0, objects: Vec::new() };
     let first = reader.next().await?;
     Ok(Box::pin(parts(first, reader)))
 }
 
 async fn read_all(app: &Data<App>, wanted: AttachmentRequest, end: u64) -> Result<Vec<u8>, Problem> {
-    let (mut reader, mut bytes) = (Reader { app: app.clone(), wanted, end, at: 0, objects: Vec::new() }, Vec::new());
+    let (mut reader, mut bytes) =
+        (FileReader { app: app.clone(), wanted, end, at: 0, objects: Vec::new() }, Vec::new());
     while reader.at < end {
         bytes.extend_from_slice(&reader.next().await?);
     }
@@ -191,6 +193,7 @@ async fn read_all(app: &Data<App>, wanted: AttachmentRequest, end: u64) -> Resul
 }
 
 /// Returns the attachment if the caller may read it.
+#[expect(clippy::disallowed_methods, reason = "a signed URL or `authorize` has granted access")]
 async fn authorize(
     app: &Data<App>,
     request: &HttpRequest,
@@ -205,11 +208,14 @@ async fn authorize(
             attachment_urls::is_valid(state.attachment.secret, &path, (until_s, &sign), now_ms)
         };
         // Without a valid signature, a caller must not learn whether the attachment exists.
-        return find_attachment(app, *session, *id, None).await?.filter(is_valid).ok_or_else(unauthorized);
+        return find_attachment(app, Reader::system(None), *session, *id, None)
+            .await?
+            .filter(is_valid)
+            .ok_or_else(unauthorized);
     }
     let token = bearer(request.headers()).ok_or_else(unauthorized)?;
     if let Some((own, hash)) = visitor_login::resolve_token(app, token).await? {
-        let found = find_attachment(app, own, *id, Some(hash)).await?.filter(|_| own == *session);
+        let found = find_attachment(app, Reader::visitor(own), own, *id, Some(hash)).await?.filter(|_| own == *session);
         return found.filter(|state| state.seq.is_some() || state.by == Party::Visitor).ok_or_else(unknown);
     }
     let caller = caller_of(app, token).await?;
@@ -217,7 +223,7 @@ async fn authorize(
         let detail = "this API key is missing the required scope conversations:read";
         return Err(Problem::new(StatusCode::FORBIDDEN, detail));
     }
-    find_attachment(app, *session, *id, None).await?.filter(|state| state.site == caller.site).ok_or_else(unknown)
+    find_attachment(app, caller.reader(), *session, *id, None).await?.ok_or_else(unknown)
 }
 
 fn set_headers(response: &mut HttpResponseBuilder, wanted: &AttachmentRequest, state: &AttachmentState) {
@@ -248,7 +254,7 @@ fn set_headers(response: &mut HttpResponseBuilder, wanted: &AttachmentRequest, s
 
 /// Streams the parts, reading each after the previous one was sent. If a part is missing, the stream ends with an
 /// error, and the client notices that the body is shorter than announced.
-fn parts(first: Bytes, reader: Reader) -> impl stream::Stream<Item = Result<Bytes, Problem>> {
+fn parts(first: Bytes, reader: FileReader) -> impl stream::Stream<Item = Result<Bytes, Problem>> {
     stream::try_unfold((Some(first), reader), async |(first, mut reader)| match first {
         Some(first) => Ok(Some((first, (None, reader)))),
         None if reader.at == reader.end => Ok(None),
@@ -257,7 +263,7 @@ fn parts(first: Bytes, reader: Reader) -> impl stream::Stream<Item = Result<Byte
 }
 
 /// A read position in one variant of an attachment.
-struct Reader {
+struct FileReader {
     app: Data<App>,
     wanted: AttachmentRequest,
     end: u64,
@@ -266,18 +272,20 @@ struct Reader {
     objects: Vec<FileObject>,
 }
 
-impl Reader {
+impl FileReader {
     fn objects_of(&self, state: AttachmentState) -> Vec<FileObject> {
         let objects = state.attachment.object_ranges().into_iter().zip(state.objects);
         objects.filter(|((variant, _), _)| *variant == self.wanted.variant).map(|(_, object)| object).collect()
     }
 
     /// Reads the next bytes. Do not call this after the end.
+    #[expect(clippy::disallowed_methods, reason = "a signed URL or `authorize` has granted access")]
     async fn next(&mut self) -> Result<Bytes, Problem> {
         let local = if self.objects.is_empty() { self.read_from_shard().await? } else { None };
         if local.is_none() && self.objects.is_empty() {
             // The file was moved to the archive while it was read, or was deleted.
-            let state = find_attachment(&self.app, self.wanted.session, self.wanted.id, None).await?;
+            let state =
+                find_attachment(&self.app, Reader::system(None), self.wanted.session, self.wanted.id, None).await?;
             self.objects = self.objects_of(state.ok_or_else(unknown)?);
         }
         let mut bytes = match local {
@@ -308,8 +316,9 @@ impl Reader {
     }
 
     /// The error for a missing archive object: either the file was deleted in the meantime, or the object is lost.
+    #[expect(clippy::disallowed_methods, reason = "a signed URL or `authorize` has granted access")]
     async fn missing(&self, object: &str) -> Problem {
-        match find_attachment(&self.app, self.wanted.session, self.wanted.id, None).await {
+        match find_attachment(&self.app, Reader::system(None), self.wanted.session, self.wanted.id, None).await {
             Ok(Some(state)) if state.objects.iter().any(|stored_object| stored_object.name == object) => {
                 self.app.archive.report_lost(object);
                 Problem::unavailable(Refused::ArchiveUnavailable.error_parts().2)

@@ -18,6 +18,7 @@ use node_sockets::site::disk_guard;
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{Command, Party, SecretBytes, Target, TokenHash};
 use proto::model::attachment::{Attachment, AttachmentState, CHUNK_BYTES_MAX, UrlSecret, Variant};
+use proto::model::reader::Reader;
 use proto::peer::{Refused, ShardCall, ShardReply};
 use sha2::{Digest, Sha256};
 use std::time::{Duration, Instant};
@@ -120,6 +121,7 @@ impl Upload<'_> {
     }
 
     /// Completes the upload after its last chunk. `started` is when its last byte arrived.
+    #[expect(clippy::disallowed_methods, reason = "it reads the file that it has just stored")]
     async fn finish(
         &self,
         attachment: Attachment,
@@ -131,7 +133,7 @@ impl Upload<'_> {
         metrics::counter!("chat_attachments_kept_total").increment(1);
         metrics::histogram!("chat_attachment_keep_seconds").record(started.elapsed().as_secs_f64());
         // If the upload was retried in the meantime, this returns the attachment that finished first.
-        find_attachment(self.app, session, self.id, None)
+        find_attachment(self.app, Reader::system(None), session, self.id, None)
             .await?
             .ok_or_else(|| Problem::conflict("the upload was deleted before it finished"))
     }

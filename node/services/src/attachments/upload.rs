@@ -28,6 +28,7 @@ use proto::client::limits::ATTACHMENT_BYTES_MAX;
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{AgentRole, Party, TokenHash};
 use proto::model::attachment::AttachmentState;
+use proto::model::reader::Reader;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::net::IpAddr;
@@ -117,7 +118,7 @@ pub async fn from_visitor(
     let token = bearer(request.headers()).ok_or_else(unauthorized)?;
     let (session, hash) = visitor_login::resolve_token(&app, token).await?.ok_or_else(unauthorized)?;
     let id = id_of(&request, session, Party::Visitor, &hash)?;
-    let known = find_attachment(&app, session, id, Some(hash)).await?;
+    let known = find_attachment(&app, Reader::visitor(session), session, id, Some(hash)).await?;
     let name = query.into_inner().name();
     let address = client_address::of(&request, &app.trusted_proxies);
     let site = check_visitor(&app, address, session, name.as_deref().unwrap_or_default()).await?;
@@ -162,7 +163,7 @@ async fn check_visitor(
 ) -> Result<SiteId, Problem> {
     let started = Instant::now();
     let view = loop {
-        match read_session(app, session).await {
+        match read_session(app, Reader::visitor(session), session).await {
             Err(problem) if problem.status == 503 && started.elapsed() < STORE_TIMEOUT => {
                 tokio::time::sleep(PAUSE).await;
             }
@@ -206,9 +207,9 @@ async fn from_agent(
     query: Query<UploadQuery>,
     body: web::Payload,
 ) -> Answer<Uploaded> {
-    let session = read_site_session(&app, caller.site, &path.session).await?.session;
+    let session = read_site_session(&app, caller.reader(), &path.session).await?.session;
     let id = id_of(&request, session, caller.party(), &caller.hash)?;
-    let known = find_attachment(&app, session, id, None).await?;
+    let known = find_attachment(&app, caller.reader(), session, id, None).await?;
     let body = Body::new(&app, &request, body, file_bytes_max(&app, caller.site, caller.party()))?;
     if known.is_none() {
         admit(&app, caller.site, session)?;
@@ -222,6 +223,7 @@ async fn from_agent(
 /// Stores a file that a visitor sent through a channel, such as email. The same `key` always gives the same attachment.
 /// # Errors
 /// The file is too large, or cannot be stored now.
+#[expect(clippy::disallowed_methods, reason = "delivery: a file from a channel is stored only once")]
 pub async fn from_channel(
     app: &Data<App>,
     site: SiteId,
@@ -234,7 +236,7 @@ pub async fn from_channel(
     check_size(&bytes, ATTACHMENT_BYTES_MAX as u64)?;
     // The prefix is part of stored ids, so it stays the same for every channel.
     let id = hashed(Sha256::new_with_prefix(b"email\n").chain_update(session.0.to_be_bytes()).chain_update(key));
-    if find_attachment(app, session, id, None).await?.is_some() {
+    if find_attachment(app, Reader::system(Some(site)), session, id, None).await?.is_some() {
         return Ok(id);
     }
     // Unlike a visitor who uploads, the sender cannot try again, so the platform or mail server must keep the file.

@@ -5,6 +5,7 @@ use crate::audit::Actor;
 use crate::auth::credentials::Credential;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AgentRole, Party, TokenHash};
+use proto::model::reader::Reader;
 
 /// What a key may do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -185,6 +186,14 @@ pub struct Caller {
 }
 
 impl Caller {
+    /// The reader for every read of conversations that this caller causes.
+    pub fn reader(&self) -> Reader {
+        match self.who {
+            Who::Agent { agent, .. } => Reader::agent(self.site, agent),
+            Who::Key { .. } => Reader::key(self.site, &self.hash),
+        }
+    }
+
     /// The party as which the caller writes in a session.
     pub fn party(&self) -> Party {
         match self.who {

@@ -13,6 +13,7 @@ use node_sockets::calls::meta::propose;
 use node_sockets::calls::shards::call_shard;
 use proto::ids::{AttachmentId, SessionId};
 use proto::log::command::{Command, MetaCommand, Target, TokenHash};
+use proto::model::reader::Reader;
 use proto::peer::{ShardCall, ShardReply};
 use std::time::Duration;
 
@@ -24,7 +25,7 @@ const EARLY_RECORD_TIMEOUT: Duration = Duration::from_secs(1);
 /// Revokes a visitor's token, and returns the shard's reply.
 pub async fn sign_out(app: &App, session: SessionId, token: TokenHash) -> ShardReply {
     // Verify the token by requesting an attachment that does not exist: the session's leader checks the token first.
-    let checked = find_attachment(app, session, AttachmentId(0), Some(token)).await;
+    let checked = find_attachment(app, Reader::visitor(session), session, AttachmentId(0), Some(token)).await;
     let shard = app.cluster.router.shard_of(Target::Session(session));
     let revoke = Box::pin(call_shard(app, shard, ShardCall::Propose(Command::Logout { session, token })));
     match &checked {

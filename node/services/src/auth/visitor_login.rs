@@ -13,6 +13,7 @@ use node_sockets::calls::meta::read_meta;
 use node_sockets::identity::keys::{LoginStatus, login_status};
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::TokenHash;
+use proto::model::reader::Reader;
 
 /// The session of a visitor's token, and the hash by which its leader knows the token. `None` when it is not a
 /// visitor's token.
@@ -41,7 +42,7 @@ pub async fn authenticate(app: &App, request: &HttpRequest) -> Result<SessionId,
     let token = bearer(request.headers()).ok_or_else(unauthorized)?;
     let (session, hash) = resolve_token(app, token).await?.ok_or_else(unauthorized)?;
     // Verify the token by requesting an attachment that does not exist: the session's leader checks the token first.
-    find_attachment(app, session, AttachmentId(0), Some(hash)).await.map_err(|problem| {
+    find_attachment(app, Reader::visitor(session), session, AttachmentId(0), Some(hash)).await.map_err(|problem| {
         if problem.status == StatusCode::UNAUTHORIZED.as_u16() { unauthorized() } else { problem }
     })?;
     Ok(session)

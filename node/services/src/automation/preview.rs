@@ -13,6 +13,7 @@ use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
 use node_sockets::reads::known_customer::{ClusterSource, add_earlier_labels};
 use proto::ids::{SessionId, ShardId, SiteId};
+use proto::model::reader::Reader;
 use serde::{Deserialize, Serialize};
 use tokio::runtime::Handle;
 
@@ -23,7 +24,8 @@ const RECENT_MAX: (usize, u64) = (50, 64);
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct RulePreviewRequest {
-    pub site: SiteId,
+    #[serde(flatten)]
+    pub reader: Reader,
     pub settings: AutomationSettings,
 }
 
@@ -45,12 +47,12 @@ pub struct PartialPreview {
 /// The rule is malformed, or rows cannot be read.
 pub fn local(
     node: &ClusterNode,
-    RulePreviewRequest { site, settings }: RulePreviewRequest,
+    RulePreviewRequest { reader, settings }: RulePreviewRequest,
 ) -> Result<PartialPreview, Problem> {
     let rule = prepare(String::new(), StoredAutomation { settings, since_ms: 0 });
     let rule = rule.ok_or_else(|| Problem::refused("a condition is malformed"))?;
     let hours = if rule.tests_hours() {
-        let hours = Handle::current().block_on(BusinessHours::read(node, site));
+        let hours = Handle::current().block_on(BusinessHours::read(node, reader.site()));
         Some(hours.ok_or_else(|| Problem::unavailable("the business hours cannot be read: try again"))?)
     } else {
         None
@@ -58,7 +60,7 @@ pub fn local(
     let mut found = PartialPreview::default();
     for shard in node.router.led() {
         found.shards.push(shard.id);
-        check_shard(node, &shard, site, &rule, hours.as_ref(), &mut found)?;
+        check_shard(node, &shard, reader, &rule, hours.as_ref(), &mut found)?;
     }
     Ok(found)
 }
@@ -67,28 +69,30 @@ pub fn local(
 fn check_shard(
     node: &ClusterNode,
     shard: &Shard,
-    site: SiteId,
+    reader: Reader,
     rule: &Rule,
     hours: Option<&BusinessHours>,
     found: &mut PartialPreview,
 ) -> Result<(), Problem> {
+    let site = reader.site();
     let unreadable = |error: ApplyError| {
         shard.unreadable(&error);
         Problem::unavailable("conversations cannot be read: try again")
     };
     let is_timed = rule.trigger.is_timed();
     let promoted_ms = node.with_meta(cluster::meta::MetaState::promoted_ms).flatten().unwrap_or(0);
-    for session in if is_timed { least_active(shard, site) } else { most_active(shard, site) }.map_err(unreadable)? {
+    for session in if is_timed { least_active(shard, site) } else { most_active(shard, reader) }.map_err(unreadable)? {
         found.checked += 1;
         let anchors: Vec<Option<u64>> = if is_timed {
             vec![None]
         } else {
-            let seqs = shard.peek(|state, rows| state.recent_anchors(rows, session, rule.trigger, RECENT_MAX.1));
+            let seqs = shard
+                .peek(|state, rows| state.seen_by(reader).recent_anchors(rows, session, rule.trigger, RECENT_MAX.1));
             seqs.map_err(unreadable)?.into_iter().map(Some).collect()
         };
         let mut customer: Option<chat::KnownCustomer> = None;
         for anchor in anchors {
-            let context = shard.peek(|state, rows| state.rule_context(rows, session, anchor));
+            let context = shard.peek(|state, rows| state.seen_by(reader).rule_context(rows, session, anchor));
             let Some(mut context) = context.map_err(unreadable)? else { continue };
             context.restart_periods(promoted_ms);
             if rule.needs_earlier_labels(&context) {
@@ -118,8 +122,8 @@ fn least_active(shard: &Shard, site: SiteId) -> Result<Vec<SessionId>, ApplyErro
     Ok(open.into_iter().take(OPEN_MAX).map(|(session, _)| session).collect())
 }
 
-fn most_active(shard: &Shard, site: SiteId) -> Result<Vec<SessionId>, ApplyError> {
-    let (reader, rows) = shard.detach(|state| state.inbox_reader(site));
-    let page = reader.page(&rows, &InboxFilter::all(site), InboxOrder::Activity, None, RECENT_MAX.0)?;
+fn most_active(shard: &Shard, reader: Reader) -> Result<Vec<SessionId>, ApplyError> {
+    let (index, rows) = shard.detach(|state| state.inbox_reader(reader.site()));
+    let page = index.page(&rows, &InboxFilter::all(reader), InboxOrder::Activity, None, RECENT_MAX.0)?;
     Ok(page.positions.iter().map(|position| position.session).collect())
 }

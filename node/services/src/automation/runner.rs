@@ -3,6 +3,8 @@
 use super::catalog::Catalog;
 use super::desk::{BusinessHours, read_desk};
 use super::rule::LocalSite;
+#[expect(clippy::disallowed_types, reason = "rules run in every conversation")]
+use chat::UnguardedReads;
 use chat::automation::{Rule, RulePass};
 use chat::{ApplyError, LatestConversation, Rows, RuleContext};
 use cluster::meta::MetaState;

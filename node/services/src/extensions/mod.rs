@@ -23,6 +23,7 @@ use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{Command, Party, Target};
 use proto::model::channel::InboundState;
 use proto::model::customer::SessionDetails;
+use proto::model::reader::Reader;
 use proto::peer::{ShardCall, ShardReply};
 use std::collections::BTreeSet;
 use tokio::sync::Semaphore;
@@ -34,6 +35,7 @@ static PARSERS: Semaphore = Semaphore::const_new(1);
 pub struct NodeHost(pub Data<App>);
 
 impl Host for NodeHost {
+    #[expect(clippy::disallowed_methods, reason = "delivery: it reads only the last seq")]
     async fn call(&self, target: Target, call: ShardCall) -> Result<ShardReply, Error> {
         let app = &self.0;
         let is_email = matches!(&call, ShardCall::Propose(Command::SendEmail { .. }));
@@ -41,7 +43,7 @@ impl Host for NodeHost {
         if let (Target::Session(session), ShardReply::Sent { seq, .. }) = (target, &reply) {
             // The leader does not push an event to the node that proposed it, so this node notifies its own sockets.
             let head = if is_email && !app.hub.sockets_of(session).is_empty() {
-                Box::pin(sessions::read_session(app, session)).await.ok().map(|view| view.head)
+                Box::pin(sessions::read_session(app, Reader::system(None), session)).await.ok().map(|view| view.head)
             } else {
                 None
             };

@@ -20,6 +20,7 @@ use node_sockets::calls::meta::find_site_by_name;
 use node_sockets::calls::sessions::read_session;
 use node_sockets::connection::OriginCheck;
 use proto::ids::{SessionId, SiteId};
+use proto::model::reader::Reader;
 use std::sync::Arc;
 
 /// Methods of the routes for visitors.
@@ -209,6 +210,7 @@ async fn is_allowed(app: &Data<App>, request: &ServiceRequest, origin: &HeaderVa
 }
 
 /// The site that a request is about: named by its path, or by the visitor's session or token.
+#[expect(clippy::disallowed_methods, reason = "it reads only the session's site, before the request is authenticated")]
 async fn site_of(app: &Data<App>, request: &ServiceRequest) -> Result<Option<SiteId>, Problem> {
     if request.match_info().get("site").is_some() {
         // Decoded in the same way as by the route itself.
@@ -221,7 +223,7 @@ async fn site_of(app: &Data<App>, request: &ServiceRequest) -> Result<Option<Sit
         _ => None,
     };
     let Some(session) = named.or_else(resolve_token) else { return Ok(None) };
-    match read_session(app, session).await {
+    match read_session(app, Reader::system(None), session).await {
         Ok(view) => Ok(Some(view.site)),
         Err(problem) if problem.status == 404 => Ok(None),
         Err(problem) => Err(problem),

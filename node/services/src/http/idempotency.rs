@@ -22,6 +22,7 @@ use node_sockets::calls::meta::{propose, unexpected};
 use node_sockets::reads::customers::CustomerRequest;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{IdempotencyState, IdempotentResponse, MetaCommand, TokenHash};
+use proto::model::reader::Reader;
 use proto::peer::MetaReply;
 use sha2::{Digest, Sha256};
 
@@ -150,10 +151,14 @@ struct StoredViewId {
 }
 
 /// The current view of the stored conversation or customer, or only its id when it cannot be read.
+#[expect(clippy::disallowed_methods, reason = "the operator's admin API has no caller")]
 async fn refresh_view(app: &Data<App>, view: View, caller: Option<Caller>, stored: Option<String>) -> Option<String> {
     let stored = stored?;
     let Ok(StoredViewId { session }) = serde_json::from_str(&stored) else { return Some(stored) };
-    let Ok(current) = node_sockets::calls::sessions::read_session(app, session).await else { return Some(stored) };
+    let reader = caller.as_ref().map_or_else(|| Reader::system(None), Caller::reader);
+    let Ok(current) = node_sockets::calls::sessions::read_session(app, reader, session).await else {
+        return Some(stored);
+    };
     let text = match (view, caller) {
         (View::Operator, _) => serde_json::to_string(&current),
         (View::Site, Some(caller)) => serde_json::to_string(&conversation_for(&caller, current.shown)),

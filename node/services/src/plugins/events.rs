@@ -3,6 +3,8 @@
 
 use super::Plugin;
 use chat::SessionView;
+#[expect(clippy::disallowed_types, reason = "the feed has selected this event for the plug-in's reader")]
+use chat::UnguardedReads;
 use cluster::node::ClusterNode;
 use node_sockets::calls::conversation_actions::{self, Actor, Recipient};
 use node_sockets::calls::shards::done;
@@ -14,6 +16,7 @@ use proto::ids::SessionId;
 use proto::log::command::{Command, Event, Party, Target};
 use proto::model::action::Act;
 use proto::model::notice::{Notice, SystemNote};
+use proto::model::reader::Reader;
 use proto::peer::{Refused, ShardCall, ShardReply};
 use std::sync::Arc;
 
@@ -112,13 +115,19 @@ impl Writer<'_> {
     }
 
     /// Writes the note first. A retry gets the same seq, and is refused if the conversation has moved since then.
+    #[expect(clippy::disallowed_methods, reason = "the plug-in has received this event for its own reader")]
     async fn transfer(&self, to: Recipient, note: SystemNote) -> ShardReply {
         let mut reply = self.propose(note.detailed()).await;
         if matches!(reply, ShardReply::Refused(Refused::PlainText)) {
             reply = self.propose(note.fixed()).await;
         }
         let ShardReply::Sent { seq, .. } = reply else { return reply };
-        let actor = Actor { site: note.site, agent: None, can_manage_all: true, can_exceed_capacity: false };
+        let actor = Actor {
+            reader: Reader::system(Some(note.site)),
+            agent: None,
+            can_manage_all: true,
+            can_exceed_capacity: false,
+        };
         let context = (&self.node, self.hub);
         let mut moved = conversation_actions::transfer(context, actor, note.session, to, seq).await;
         // A visitor who needs a person must not stay with the bot because the team was removed.

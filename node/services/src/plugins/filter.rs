@@ -9,6 +9,8 @@
 
 use super::{Plugin, Plugins};
 use channels::email::subject_line;
+#[expect(clippy::disallowed_types, reason = "message filters see every message")]
+use chat::UnguardedReads;
 use chat::admission::{Message, subject_of, text_of, with_subject, with_text};
 use cluster::config::OVERLOADED_RETRY_MS;
 use cluster::node::ClusterNode;

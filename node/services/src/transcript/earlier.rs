@@ -6,9 +6,9 @@ use crate::app::App;
 use chat::MERGED_REASON;
 use node_base::http::problem::Problem;
 use node_sockets::calls::sessions::read_session;
-use proto::ids::SiteId;
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::Act;
+use proto::model::reader::Reader;
 
 /// Which messages of a merged session a transcript includes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -21,18 +21,18 @@ pub enum Earlier {
 /// Inserts the messages of each session that is still linked at its merge. Returns true if some are missing.
 /// # Errors
 /// A merged session cannot be read now.
-pub async fn add_earlier(app: &App, site: SiteId, events: &mut Vec<Event>, wanted: Earlier) -> Result<bool, Problem> {
+pub async fn add_earlier(app: &App, reader: Reader, events: &mut Vec<Event>, wanted: Earlier) -> Result<bool, Problem> {
     let mut bytes = 0;
     let mut is_cut = false;
     for at in (0..events.len()).rev() {
         let EventBody::Act { act: Act::Merge { session, upto }, .. } = events[at].body else { continue };
-        match read_session(app, session).await {
+        match read_session(app, reader, session).await {
             Ok(view) if view.merged_into.is_some() => {}
             Err(problem) if problem.status != 404 => return Err(problem),
             // An agent has unlinked it, or it no longer exists.
             _ => continue,
         }
-        let (earlier, cut) = read_back(app, site, session, upto, &mut bytes).await?;
+        let (earlier, cut) = read_back(app, reader, session, upto, &mut bytes).await?;
         is_cut |= cut;
         let part = if wanted == Earlier::All { &earlier[..] } else { continued(&earlier) };
         let messages = messages(part, events[at].seq);

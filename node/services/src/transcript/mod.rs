@@ -9,7 +9,7 @@ pub mod texts;
 
 pub use earlier::{Earlier, add_earlier};
 pub use page::document;
-pub use reader::{DisplayNames, Reader, clock_and_names, fact, visitor_name};
+pub use reader::{DisplayNames, Locale, clock_and_names, fact, visitor_name};
 
 use crate::app::App;
 use actix_web::HttpResponse;
@@ -20,10 +20,11 @@ use node_base::http::problem::Problem;
 use node_sockets::calls::sessions::SessionView;
 use node_sockets::calls::shards::read_history;
 use node_sockets::site::site_clock::SiteClock;
-use proto::ids::{SessionId, SiteId};
+use proto::ids::SessionId;
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::Act;
 use proto::model::attachment::Attachment;
+use proto::model::reader::Reader;
 use proto::peer::Page;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -199,7 +200,7 @@ pub fn conversation(events: &[Event], wanted: Option<u64>) -> Option<(u64, u64)>
 /// The newest events of a session, oldest first, and whether older ones are missing.
 pub async fn newest(app: &App, view: &SessionView) -> Result<(Vec<Event>, bool), Problem> {
     let mut bytes = 0;
-    read_back(app, view.site, view.session, view.head, &mut bytes).await
+    read_back(app, view.reader, view.session, view.head, &mut bytes).await
 }
 
 /// Like [`newest`], with the messages from before the visitor signed in. An unverified visitor gets none, because
@@ -210,14 +211,14 @@ pub async fn newest_with_earlier(
     wanted: Earlier,
 ) -> Result<(Vec<Event>, bool), Problem> {
     let (mut events, cut) = newest(app, view).await?;
-    let is_earlier_cut = view.identified && Box::pin(add_earlier(app, view.site, &mut events, wanted)).await?;
+    let is_earlier_cut = view.identified && Box::pin(add_earlier(app, view.reader, &mut events, wanted)).await?;
     Ok((events, cut || is_earlier_cut))
 }
 
 /// Reads a session's newest events up to the seq `upto`, until `bytes` has reached its limit.
 async fn read_back(
     app: &App,
-    site: SiteId,
+    reader: Reader,
     session: SessionId,
     upto: u64,
     bytes: &mut usize,
@@ -226,7 +227,7 @@ async fn read_back(
     let mut pages = Vec::new();
     let lowest = upto.saturating_sub(EVENTS_MAX);
     while before > lowest + 1 && *bytes < BYTES_MAX {
-        let events = read_history(app, site, session, Page::Before(before)).await?;
+        let events = read_history(app, reader, session, Page::Before(before)).await?;
         let Some(first) = events.first() else { break };
         before = first.seq;
         *bytes += proto::codec::encode_bare(&events).len();
@@ -239,7 +240,7 @@ async fn read_back(
 pub async fn answer(
     app: &Data<App>,
     transcript: &Transcript,
-    (reader, clock): (&Reader, &SiteClock),
+    (reader, clock): (&Locale, &SiteClock),
     format: Option<Format>,
 ) -> HttpResponse {
     match format {

@@ -1,7 +1,7 @@
 //! Renders a transcript as a web page.
 //! Invariant: the page runs no scripts and loads nothing, so a saved copy is complete.
 
-use super::{Line, Reader, Transcript};
+use super::{Line, Locale, Transcript};
 use crate::app::App;
 use crate::attachments::read_preview;
 use actix_web::HttpResponse;
@@ -30,7 +30,7 @@ p{margin:.125rem 0;white-space:pre-wrap;overflow-wrap:anywhere}img{max-width:100
 type Pictures = BTreeMap<AttachmentId, String>;
 
 /// Returns the page as a download.
-pub async fn respond(app: &Data<App>, transcript: &Transcript, reader: &Reader, clock: &SiteClock) -> HttpResponse {
+pub async fn respond(app: &Data<App>, transcript: &Transcript, reader: &Locale, clock: &SiteClock) -> HttpResponse {
     let mut pictures = Pictures::new();
     // After the timeout, the page has the pictures that were read so far.
     let _ = tokio::time::timeout(PICTURES_TIMEOUT, Box::pin(read_pictures(app, transcript, &mut pictures))).await;
@@ -56,7 +56,7 @@ async fn read_pictures(app: &Data<App>, transcript: &Transcript, pictures: &mut 
     }
 }
 
-fn render(transcript: &Transcript, reader: &Reader, clock: &SiteClock, pictures: &Pictures) -> String {
+fn render(transcript: &Transcript, reader: &Locale, clock: &SiteClock, pictures: &Pictures) -> String {
     let texts = reader.texts;
     let line = |line: &Line| {
         let (class, mark) = match line.note || line.third_party {
@@ -127,7 +127,7 @@ mod tests {
         lines[0].attachments.push(file);
         let transcript =
             Transcript { site: String::new(), name: site.into(), session: SessionId(1), cut: false, lines };
-        let reader = Reader::new(Some(language), zone, EmailLanguage::English);
+        let reader = Locale::new(Some(language), zone, EmailLanguage::English);
         render(&transcript, &reader, &SiteClock::in_zone("Asia/Shanghai"), &Pictures::new())
     }
 

@@ -20,17 +20,17 @@ use std::collections::{BTreeMap, BTreeSet};
 const ZONE_BYTES_MAX: usize = 64;
 
 /// The reader's language and time zone.
-pub struct Reader {
+pub struct Locale {
     pub texts: &'static Texts,
     /// `None`: the site's time zone.
     zone: Option<TimeZone>,
 }
 
-impl Reader {
+impl Locale {
     /// An unknown `time_zone` is ignored.
-    pub fn new(language: Option<&str>, time_zone: Option<&str>, site_language: EmailLanguage) -> Reader {
+    pub fn new(language: Option<&str>, time_zone: Option<&str>, site_language: EmailLanguage) -> Locale {
         let zone = time_zone.filter(|name| name.len() <= ZONE_BYTES_MAX).and_then(zone);
-        Reader { texts: texts::for_reader(language, site_language), zone }
+        Locale { texts: texts::for_reader(language, site_language), zone }
     }
 
     /// The time of a line, in the reader's format and time zone.

@@ -12,6 +12,7 @@ use cluster::shard::{Shard, now_ms};
 use node_base::util::circuit_breaker::State;
 use proto::ids::{Epoch, SessionId};
 use proto::log::command::{Command, Event};
+use proto::model::reader::Reader;
 use proto::model::webhook::WebhookChange;
 use proto::peer::ShardReply;
 use std::sync::Arc;
@@ -158,6 +159,7 @@ fn read_batches(
     queue: &mut DeliveryQueue,
     is_trial: bool,
 ) -> Result<Reading, chat::ApplyError> {
+    let reader = target.reader();
     let wants = |event: &Event| target.may_want(event);
     let capped = |limit: usize| if is_trial { 1 } else { limit };
     let is_full = |reading: &Reading| is_trial && !reading.batches.is_empty();
@@ -172,7 +174,7 @@ fn read_batches(
             break;
         }
         let Some((mut batch, _)) =
-            read_delayed(shard, BatchSource::Late, session, (next, upto), capped(DELAYED_EVENTS_MAX))?
+            read_delayed(shard, reader, BatchSource::Late, session, (next, upto), capped(DELAYED_EVENTS_MAX))?
         else {
             continue;
         };
@@ -183,15 +185,14 @@ fn read_batches(
         if is_full(&reading) {
             break;
         }
-        match read_delayed(shard, BatchSource::Dead(number), session, (seq, seq), 1)? {
+        match read_delayed(shard, reader, BatchSource::Dead(number), session, (seq, seq), 1)? {
             Some((batch, false)) => reading.batches.extend(prepare_delayed(batch)?),
             Some((_, true)) => reading.lost.push(unreadable(number, session, seq)),
             None => {}
         }
     }
     if let Some((after, limit)) = queue.next_read().filter(|_| !is_full(&reading)) {
-        let site = target.row.site;
-        let mut page = shard.peek_blocking(|state, rows| state.feed(rows, site, after, capped(limit), BYTES_MAX))?;
+        let mut page = shard.peek_blocking(|state, rows| state.feed(rows, reader, after, capped(limit), BYTES_MAX))?;
         if target.is_for_missed() {
             reading.held_until_ms = hold_back_recent_replies(&mut page, now_ms());
         }
@@ -213,13 +214,15 @@ fn unreadable(number: u64, session: SessionId, seq: u64) -> DeliveryResult {
 /// Returns `None` if the archive is unavailable, so that other sessions do not have to wait for it.
 fn read_delayed(
     shard: &Shard,
+    reader: Reader,
     source: BatchSource,
     session: SessionId,
     (next, upto): (u64, u64),
     limit: usize,
 ) -> Result<Option<(EventBatch, bool)>, chat::ApplyError> {
-    let read =
-        |state: &mut chat::Shard, rows: &dyn chat::Rows| state.events_between(rows, session, (next, upto), limit);
+    let read = |state: &mut chat::Shard, rows: &dyn chat::Rows| {
+        state.seen_by(reader).events_between(rows, session, (next, upto), limit)
+    };
     let (found, is_lost) = match shard.peek_reporting_loss(read) {
         Err(chat::ApplyError::Archived(_)) => return Ok(None),
         found => found?,

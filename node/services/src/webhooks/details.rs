@@ -14,6 +14,7 @@ use proto::client::EventKind;
 use proto::ids::SessionId;
 use proto::model::customer::Trust;
 use proto::model::desk::Channel;
+use proto::model::reader::Reader;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -43,7 +44,9 @@ pub(super) async fn read_numbers(
     let Some(node) = target.node.upgrade().filter(|_| target.plugins.is_none()) else { return BTreeMap::new() };
     let wanted_by = |batch: &OutgoingBatch| {
         let age_ms = now_ms().saturating_sub(batch.requests.last()?.event.ts_ms);
-        let latest = shard.peek(|state, rows| state.latest_conversation(rows, batch.session)).ok()??;
+        let latest = shard
+            .peek(|state, rows| state.seen_by(target.reader()).latest_conversation(rows, batch.session))
+            .ok()??;
         Some(Wanted { latest, age_ms })
     };
     let wanted: Vec<Wanted> = batches.iter().filter_map(wanted_by).collect();
@@ -81,9 +84,11 @@ impl Details {
         let known = tokio::time::timeout(CUSTOMER_TIMEOUT, known).await.ok().and_then(Result::ok);
         let Some(known) = known.ok_or(UNREADABLE_TEXT)? else { return Ok(Details::default()) };
         let read = shard.peek(|state, rows| -> Result<Details, ApplyError> {
-            let Some(view) = state.session(rows, session)? else { return Ok(Details::default()) };
-            let latest = state.latest_conversation(rows, session)?;
-            let ticket = latest.map(|_| ticket_of(state, rows, session, &view, number)).transpose()?;
+            let Some(view) = state.seen_by(target.reader()).session(rows, session)? else {
+                return Ok(Details::default());
+            };
+            let latest = state.seen_by(target.reader()).latest_conversation(rows, session)?;
+            let ticket = latest.map(|_| ticket_of(state, rows, target.reader(), session, &view, number)).transpose()?;
             // An email thread is usually one conversation, however often it reopens.
             let ticket_since_ms = latest.filter(|latest| latest.conversation > 1).map_or(0, |latest| latest.opened_ms);
             Ok(Details { customer: Some(customer_of(session, &view, &known)), ticket, ticket_since_ms })
@@ -123,17 +128,18 @@ fn trust_in_address(trust: Trust, channel: Channel, has_email: bool) -> Trust {
 fn ticket_of(
     state: &chat::Shard,
     rows: &dyn Rows,
+    reader: Reader,
     session: SessionId,
     view: &SessionView,
     number: Option<TicketNumber>,
 ) -> Result<WebhookTicket, ApplyError> {
-    let fields = state.ticket(rows, view.site, session)?.map(|ticket| TicketView::of(session, ticket));
+    let fields = state.ticket(rows, reader, session)?.map(|ticket| TicketView::of(session, ticket));
     Ok(WebhookTicket {
         number: number.map(|known| known.number),
         priority: fields.as_ref().map_or(TicketPriority::Normal, |fields| fields.priority),
         subject: fields.and_then(|fields| fields.subject),
         channel: ChannelName::of(view.channel),
-        mailbox: state.list_details(rows, session)?.mailbox,
+        mailbox: state.seen_by(reader).list_details(rows, session)?.mailbox,
         state: view.standing.into(),
         agent: view.open.and_then(|open| open.agent),
         team: view.team.filter(|team| team.0 > 0),

@@ -34,6 +34,7 @@ use parking_lot::Mutex;
 use proto::ids::{Epoch, SessionId, ShardId, WebhookId};
 use proto::log::command::Command;
 use proto::model::automation::RULES_CURSOR;
+use proto::model::reader::Reader;
 use proto::model::webhook::{WebhookChange, WebhookRules};
 use proto::peer::ShardReply;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -72,6 +73,10 @@ struct Target {
 }
 
 impl Target {
+    fn reader(&self) -> Reader {
+        Reader::webhook(self.row.site, self.id)
+    }
+
     fn is_for_missed(&self) -> bool {
         self.cursor != self.id
     }

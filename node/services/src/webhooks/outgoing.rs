@@ -9,6 +9,7 @@ use chat::delivery::webhook_delivery::{BatchSource, EventBatch};
 use cluster::shard::Shard;
 use proto::ids::{SessionId, VisitorId};
 use proto::log::command::Event;
+use proto::model::reader::Reader;
 use proto::peer::feed::FeedPage;
 
 /// How long a visitor has to read a reply before it counts as missed, in milliseconds.
@@ -53,7 +54,7 @@ impl Target {
         for event in events {
             let seq = event.seq;
             if self.is_for_missed() {
-                requests.extend(missed(shard, session, seq)?);
+                requests.extend(missed(shard, self.reader(), session, seq)?);
                 continue;
             }
             let is_first = self.subscription.names(OPENED_KIND)
@@ -71,11 +72,11 @@ impl Target {
     }
 }
 
-fn missed(shard: &Shard, session: SessionId, seq: u64) -> Result<Option<Outgoing>, ApplyError> {
+fn missed(shard: &Shard, reader: Reader, session: SessionId, seq: u64) -> Result<Option<Outgoing>, ApplyError> {
     shard.peek(|state, rows| {
-        let Some(unread) = state.unread_replies(rows, session, seq)? else { return Ok(None) };
+        let Some(unread) = state.seen_by(reader).unread_replies(rows, session, seq)? else { return Ok(None) };
         // Only a signed ID is safe for a notification: anyone can type another customer's address.
-        let identity = state.session(rows, session)?.and_then(|view| view.identity);
+        let identity = state.seen_by(reader).session(rows, session)?.and_then(|view| view.identity);
         let missed = WebhookMissed { user: identity.map(|identity| identity.user().to_owned()), unread: unread.count };
         Ok(Some(Outgoing { seq, event: unread.newest, purpose: Purpose::Missed(missed) }))
     })

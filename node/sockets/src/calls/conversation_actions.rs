@@ -5,13 +5,15 @@ use super::agents::SeatRequest;
 use super::ask::ask_leader;
 use super::sessions::{self, SessionRequest, SessionView};
 use crate::calls::agents::Seat;
+use crate::calls::shards::read_shard;
 use crate::push::Hub;
 use crate::site::desk::DeskRequest;
 use cluster::node::ClusterNode;
 use proto::ids::{AgentId, SessionId, ShardId, SiteId, TeamId};
 use proto::log::command::{Command, Event, EventBody, Party, Target};
 use proto::model::action::Act;
-use proto::peer::{Refused, SessionState, ShardCall, ShardReply};
+use proto::model::reader::Reader;
+use proto::peer::{ConversationRead, Refused, SessionState, ShardCall, ShardReply};
 use proto::version::Feature;
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,8 +27,7 @@ const TAKE_RETRY_DELAYS: (Duration, Duration) = (Duration::from_millis(10), Dura
 /// The caller that requests the action.
 #[derive(Debug, Clone, Copy)]
 pub struct Actor {
-    /// Only conversations of this site may be changed.
-    pub site: SiteId,
+    pub reader: Reader,
     /// `None` for a system or an operator.
     pub agent: Option<AgentId>,
     /// Whether the caller may change other agents' conversations. True for supervisors, API keys and operators.
@@ -57,13 +58,10 @@ pub async fn transfer(
     to: Recipient,
     seen: u64,
 ) -> Result<(), ShardReply> {
-    let state = read_state(node, hub, session, seen).await?;
-    if state.site != actor.site {
-        return Err(ShardReply::Refused(Refused::NotYours));
-    }
+    let state = read_state(node, hub, actor.reader, session, seen).await?;
     // Before version 7, a shard can neither hand over a snooze nor queue a snoozed conversation.
     let may_be_snoozed = state.agent.is_none() && node.has(Feature::DeskDefaults);
-    let snoozed_by = if may_be_snoozed { Box::pin(snoozing_agent(node, session)).await? } else { None };
+    let snoozed_by = if may_be_snoozed { Box::pin(snoozing_agent(node, actor.reader, session)).await? } else { None };
     if let Recipient::Agent(to) = to
         && state.agent.or(snoozed_by) == Some(to)
     {
@@ -137,7 +135,8 @@ pub async fn take(
         if !matches!(taken, Ok(()) | Err(ShardReply::Refused(Refused::OfferGone))) {
             return taken;
         }
-        let view: Option<SessionView> = ask_leader(node, shard, &SessionRequest { session }).await;
+        let request = SessionRequest::new(Reader::agent(site, agent), session);
+        let view: Option<SessionView> = ask_leader(node, shard, &request).await;
         let Some(view) = view else { return taken.and(Err(ShardReply::Unknown)) };
         let is_this_one = view.site == site && view.conversation == Some(conversation);
         match view.agent {
@@ -180,10 +179,7 @@ pub async fn close(
     seen: u64,
     reason: String,
 ) -> Result<(), ShardReply> {
-    let state = read_state(node, hub, session, seen).await?;
-    if state.site != actor.site {
-        return Err(ShardReply::Refused(Refused::NotYours));
-    }
+    let state = read_state(node, hub, actor.reader, session, seen).await?;
     let by = closed_by(actor.agent.map_or(Party::System, Party::Agent), state.agent, actor.can_manage_all);
     propose_to_session(node, session, Close { session, by, seen, read: seen, reason }.command()).await
 }
@@ -218,20 +214,21 @@ pub fn closed_by(me: Party, assignee: Option<AgentId>, can_manage_all: bool) -> 
 async fn read_state(
     node: &Arc<ClusterNode>,
     hub: &Arc<Hub>,
+    reader: Reader,
     session: SessionId,
     seen: u64,
 ) -> Result<SessionState, ShardReply> {
     let shard = node.router.shard_of(Target::Session(session));
-    let call = ShardCall::Attach { session, token: None, after: Some(seen) };
-    let state = match node.router.call(shard, call).await {
-        ShardReply::Attached(state) => state,
-        reply if is_refusal(&reply) => return Err(reply),
-        _ => return Err(ShardReply::Unknown),
-    };
+    let reply =
+        read_shard(node, shard, reader, ConversationRead::Attach { session, token: None, after: Some(seen) }).await;
     if !hub.follows(session) {
         hub.unfollow(session);
     }
-    Ok(state)
+    match reply {
+        ShardReply::Attached(state) => Ok(state),
+        reply if is_refusal(&reply) => Err(reply),
+        _ => Err(ShardReply::Unknown),
+    }
 }
 
 async fn propose_to_session(node: &Arc<ClusterNode>, session: SessionId, command: Command) -> Result<(), ShardReply> {
@@ -244,9 +241,13 @@ async fn propose(node: &Arc<ClusterNode>, shard: ShardId, command: Command) -> R
     if is_refusal(&reply) { Err(reply) } else { Ok(()) }
 }
 
-async fn snoozing_agent(node: &Arc<ClusterNode>, session: SessionId) -> Result<Option<AgentId>, ShardReply> {
+async fn snoozing_agent(
+    node: &Arc<ClusterNode>,
+    reader: Reader,
+    session: SessionId,
+) -> Result<Option<AgentId>, ShardReply> {
     let shard = node.router.shard_of(Target::Session(session));
-    let view: Option<SessionView> = ask_leader(node, shard, &SessionRequest { session }).await;
+    let view: Option<SessionView> = ask_leader(node, shard, &SessionRequest::new(reader, session)).await;
     view.map(|view| view.snoozed_until_ms.and(view.last_agent)).ok_or(ShardReply::Unknown)
 }
 
@@ -259,8 +260,17 @@ async fn is_absent(node: &Arc<ClusterNode>, site: SiteId, assignee: Option<Agent
 }
 
 /// Whether the conversation is a ticket that this agent would keep while offline.
+#[expect(
+    clippy::disallowed_methods,
+    reason = "it returns only whether an agent is available, after its caller has read the session"
+)]
 async fn can_own_offline(node: &Arc<ClusterNode>, session: SessionId, agent: AgentId) -> Option<bool> {
-    let view = ask_leader(node, node.router.shard_of(Target::Session(session)), &SessionRequest { session }).await?;
+    let view = ask_leader(
+        node,
+        node.router.shard_of(Target::Session(session)),
+        &SessionRequest::new(Reader::system(None), session),
+    )
+    .await?;
     if !view.is_ticket() {
         return Some(false);
     }

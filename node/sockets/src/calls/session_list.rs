@@ -10,6 +10,7 @@ use node_base::http::paging::LIMIT_MAX;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
 use proto::ids::{AgentId, NodeId, SessionId, ShardId, SiteId, VisitorId};
+use proto::model::reader::Reader;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use utoipa::ToSchema;
@@ -23,7 +24,11 @@ const SLICE: usize = 100;
 /// A search that is sent to each node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct SessionsRequest {
+    /// The reader's site, for nodes of version 6.
     pub site: Option<SiteId>,
+    /// `None` only in a request from a node of version 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reader: Option<Reader>,
     pub state: Option<SessionState>,
     pub agent: Option<AgentId>,
     pub visitor: Option<VisitorId>,
@@ -99,11 +104,13 @@ pub async fn find_sessions(client: &ClusterClient, request: SessionsRequest) -> 
 /// Searches the shards that this node leads.
 /// # Errors
 /// Rows of a shard cannot be read.
+#[expect(clippy::disallowed_methods, reason = "a node of version 6 names only the site")]
 pub fn find(node: &ClusterNode, request: &SessionsRequest) -> Result<SessionsResponse, Problem> {
     let mut found = SessionsResponse { shards: Vec::new(), lines: Vec::new(), next: None };
+    let reader = request.reader.unwrap_or_else(|| Reader::system(request.site));
     for shard in node.router.led() {
         let wanted = |summary: &SessionSummary| {
-            request.site.is_none_or(|site| summary.site == site)
+            summary.guard.open(&reader).is_some()
                 && request.state.is_none_or(|state| SessionState::from(summary.standing) == state)
                 && request.agent.is_none_or(|agent| summary.agent == Some(agent))
                 && request.visitor.is_none_or(|visitor| summary.visitor == visitor)

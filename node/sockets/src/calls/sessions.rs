@@ -13,6 +13,7 @@ use proto::ids::{AgentId, BotId, NodeId, SessionId, ShardId, SiteId, TeamId, Vis
 use proto::log::command::Target;
 use proto::model::action::Whose;
 use proto::model::identity::SignedIdentity;
+use proto::model::reader::Reader;
 use proto::model::ticket::LEFT;
 use proto::peer::search::Standing;
 use serde::{Deserialize, Serialize};
@@ -259,6 +260,9 @@ pub struct SessionView {
     pub followed_by: Vec<NodeId>,
     /// Whether the session's actor is running. Otherwise the next call starts it.
     pub active: bool,
+    /// For whom [`read_session`] has read it. Further reads for the same response use this reader.
+    #[serde(skip)]
+    pub reader: Reader,
     /// The fields that the site API also returns.
     #[serde(flatten)]
     pub shown: Conversation,
@@ -281,15 +285,18 @@ impl Deref for SessionView {
 /// Reads a session at its leader.
 /// # Errors
 /// This node does not lead its shard, or there is no such session.
+#[expect(clippy::disallowed_methods, reason = "a node of version 6 names no reader, and checks the site itself")]
 pub async fn inspect(
     node: &ClusterNode,
-    session: SessionId,
+    SessionRequest { session, reader }: SessionRequest,
     subscribers: &Subscribers,
     is_active: impl FnOnce() -> bool,
 ) -> Result<SessionView, Problem> {
+    let reader = reader.unwrap_or_else(|| Reader::system(None));
     let shard = local_shard(node, Target::Session(session), "session")?;
-    let view =
-        read_as_leader(&shard, "session", |state, rows| state.session(rows, session)).await?.ok_or_else(no_session)?;
+    let view = read_as_leader(&shard, "session", |state, rows| state.seen_by(reader).session(rows, session))
+        .await?
+        .ok_or_else(no_session)?;
     Ok(SessionView {
         shard: shard.id,
         leader: node.me,
@@ -299,6 +306,7 @@ pub async fn inspect(
         part: view.open.map_or(0, |open| open.part),
         followed_by: subscribers.of_session(session),
         active: is_active(),
+        reader,
         shown: Conversation::of(session, view),
     })
 }
@@ -366,10 +374,12 @@ pub fn parse_session_id(session: &str) -> Result<SessionId, Problem> {
 
 /// Reads a session at the leader of its shard, wherever that is.
 /// # Errors
-/// There is no such session, or the shard has no leader.
-pub async fn read_session(client: &ClusterClient, session: SessionId) -> Result<SessionView, Problem> {
+/// The reader sees no such session, or the shard has no leader.
+pub async fn read_session(client: &ClusterClient, reader: Reader, session: SessionId) -> Result<SessionView, Problem> {
     let leader = leader_of(client, client.cluster.router.shard_of(Target::Session(session)))?;
-    ask(client, leader, &SessionRequest { session }).await
+    let view = ask(client, leader, &SessionRequest::new(reader, session)).await?;
+    // A leader of version 6 ignores the reader.
+    if reader.is_foreign_to(view.site) { Err(no_session()) } else { Ok(SessionView { reader, ..view }) }
 }
 
 /// The part of a path that names a session.
@@ -378,18 +388,25 @@ pub struct SessionPath {
     pub session: String,
 }
 
-/// The session that a path names, if it belongs to the site.
+/// The session that a path names.
 /// # Errors
-/// It does not belong to the site, or cannot be read.
-pub async fn read_site_session(client: &ClusterClient, site: SiteId, session: &str) -> Result<SessionView, Problem> {
-    let view = read_session(client, parse_session_id(session)?).await?;
-    if view.site == site { Ok(view) } else { Err(Problem::not_found("no such session")) }
+/// The reader sees no such session, or it cannot be read.
+pub async fn read_site_session(client: &ClusterClient, reader: Reader, session: &str) -> Result<SessionView, Problem> {
+    read_session(client, reader, parse_session_id(session)?).await
 }
 
 /// Requests a session from the leader of its shard.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct SessionRequest {
     pub session: SessionId,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    reader: Option<Reader>,
+}
+
+impl SessionRequest {
+    pub fn new(reader: Reader, session: SessionId) -> SessionRequest {
+        SessionRequest { session, reader: Some(reader) }
+    }
 }
 
 impl PeerRequest for SessionRequest {

@@ -9,8 +9,10 @@ use node_base::http::problem::Problem;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{AgentId, SessionId, ShardId, SiteId};
 use proto::log::command::{Event, Target};
+use proto::model::reader::Reader;
 use proto::model::resources::ItemKind;
-use proto::peer::{Page, Refused, ShardCall, ShardReply};
+use proto::peer::{ConversationRead, Page, Refused, ShardCall, ShardReply};
+use proto::version::Feature;
 use std::sync::Arc;
 
 /// Sends a call to the leader of a shard, wherever that is.
@@ -62,20 +64,56 @@ pub async fn call_session(client: &ClusterClient, session: SessionId, call: Shar
     done(call_shard(client, shard, call).await)
 }
 
+/// Sends a read of conversations to the leader of a shard. It is sent at once, so it keeps its order among other calls.
+pub fn read_shard(
+    node: &ClusterNode,
+    shard: ShardId,
+    reader: Reader,
+    read: ConversationRead,
+) -> impl Future<Output = ShardReply> + Send + use<> {
+    let has_readers = node.has(Feature::Readers);
+    let call = if has_readers { ShardCall::Read(Box::new((reader, read))) } else { read.into_version_6(reader) };
+    let pending = node.router.call(shard, call);
+    async move {
+        // In version 6, these two calls do not carry the reader's site.
+        match pending.await {
+            ShardReply::Attached(found) if reader.is_foreign_to(found.site) => ShardReply::Refused(Refused::NotYours),
+            ShardReply::Attachment(found) if reader.is_foreign_to(found.site) => {
+                ShardReply::Refused(Refused::UnknownSession)
+            }
+            reply => reply,
+        }
+    }
+}
+
+/// Reads up to `limit` events of a session, including those that only agents see. Also returns its last seq.
+/// # Errors
+/// The reader sees no such session, or its shard has no leader.
+pub async fn read_events(
+    client: &ClusterClient,
+    reader: Reader,
+    session: SessionId,
+    page: Page,
+    limit: u32,
+) -> Result<(Vec<Event>, u64), Problem> {
+    let shard = client.cluster.router.shard_of(Target::Session(session));
+    let read = ConversationRead::History { session, page, limit };
+    match done(read_shard(&client.cluster, shard, reader, read).await)? {
+        ShardReply::History { events, head } => Ok((events, head)),
+        _ => Err(unexpected()),
+    }
+}
+
 /// Reads the largest page of a session's events, including those that only agents see.
 /// # Errors
-/// The site has no such session, or its shard has no leader.
+/// The reader sees no such session, or its shard has no leader.
 pub async fn read_history(
     client: &ClusterClient,
-    site: SiteId,
+    reader: Reader,
     session: SessionId,
     page: Page,
 ) -> Result<Vec<Event>, Problem> {
-    let call = ShardCall::History { session, page, limit: HISTORY_LIMIT_MAX as u32, site: Some(site) };
-    match call_session(client, session, call).await? {
-        ShardReply::History { events, .. } => Ok(events),
-        _ => Err(unexpected()),
-    }
+    Ok(read_events(client, reader, session, page, HISTORY_LIMIT_MAX as u32).await?.0)
 }
 
 /// Turns a refusal into a problem for HTTP.

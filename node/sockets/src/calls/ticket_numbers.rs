@@ -43,7 +43,7 @@ impl Wanted {
 /// Call this on the cluster's runtime. `None`: the desk did not respond.
 pub async fn read(node: &ClusterNode, site: SiteId, sessions: Vec<SessionId>) -> Option<Numbers> {
     let desk = node.router.shard_of(Target::Desk(site));
-    let found = ask_leader(node, desk, &TicketsRequest { site, sessions, number: None }).await?;
+    let found = ask_leader(node, desk, &TicketsRequest { reader: site.into(), sessions, number: None }).await?;
     let numbers = found.numbers.iter().map(|&(session, conversation, number)| ((session, conversation), number));
     found.shards.contains(&desk).then(|| numbers.collect())
 }

@@ -7,6 +7,7 @@ use crate::reads::inbox::{InboxRequest, LINES_MAX, Sort};
 use crate::site::desk::ChannelName;
 use cluster::node::ClusterNode;
 use proto::ids::{AgentId, SessionId, SiteId};
+use proto::model::reader::Reader;
 use serde::Deserialize;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -41,7 +42,7 @@ pub(super) async fn among(
         states: vec![SessionState::Open],
         agent: Some(agent),
         channel: Some(channel),
-        ..InboxRequest::all(site, Sort::Wait, LINES_MAX)
+        ..InboxRequest::all(Reader::agent(site, agent), Sort::Wait, LINES_MAX)
     };
     let web = chats(ChannelName::Web);
     let app = chats(ChannelName::App);

@@ -221,7 +221,7 @@ async fn agent(
                         found.attached.push(head);
                     }
                 }
-                // It was closed or reassigned since the agent's row was read, or it belongs to another site.
+                // It was closed or reassigned since the agent's row was read.
                 Ok(_) => hub.detach(socket, session),
                 Err(ShardReply::Done | ShardReply::Refused(_)) => {}
                 Err(reply) => return Err(refused(&reply)),
@@ -248,11 +248,11 @@ async fn agent(
 /// the conversation, it ends at the current head, so this agent gets only the events that they missed.
 fn authorize_and_trim(socket: &Socket, session: SessionId, found: &SessionState, is_resumed: bool) -> bool {
     socket.with(|state| {
-        let (Some(Who::Agent { agent, site }), Some(sub)) = (state.who, state.subscription(session)) else {
+        let (Some(Who::Agent { agent, .. }), Some(sub)) = (state.who, state.subscription(session)) else {
             return false;
         };
         // The assigned agent and a watching supervisor get all events.
-        if found.agent == Some(agent) || found.site == site && sub.watching {
+        if found.agent == Some(agent) || sub.watching {
             return true;
         }
         // The agent no longer has this conversation, and gets only what they missed before someone else took it.
@@ -260,7 +260,7 @@ fn authorize_and_trim(socket: &Socket, session: SessionId, found: &SessionState,
         if found.agent.is_some() {
             sub.end_at_head();
         }
-        found.site == site && is_resumed
+        is_resumed
     })
 }
 

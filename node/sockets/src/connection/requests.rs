@@ -29,7 +29,8 @@ use proto::ids::{SessionId, ShardId, VisitorId};
 use proto::log::command::{Command, Target};
 use proto::model::bot::HandoffReason;
 use proto::model::end_to_end::EncryptedContent;
-use proto::peer::{Page, Refused, ShardCall, ShardReply};
+use proto::model::reader::Reader;
+use proto::peer::{ConversationRead, Page, Refused, ShardCall, ShardReply};
 use proto::testing::failpoints::FailPoint;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -337,7 +338,7 @@ fn forward_to_shard(
         let pending = router.call(shard, call);
         async move {
             match pending.await {
-                reply @ (ShardReply::Done | ShardReply::Cursor { .. } | ShardReply::History { .. }) => Ok(ok(&reply)),
+                reply @ (ShardReply::Done | ShardReply::Cursor { .. }) => Ok(ok(&reply)),
                 other => Err(other),
             }
         }
@@ -351,32 +352,31 @@ fn history(socket: &Arc<Socket>, who: Who, id: u64, request: History) {
         HistoryFrom::Latest => Page::Latest,
     };
     let limit = request.limit.unwrap_or(HISTORY_LIMIT_DEFAULT).min(HISTORY_LIMIT_MAX) as u32;
-    let site = match who {
-        Who::Visitor { .. } => None,
-        Who::Agent { site, .. } => Some(site),
-    };
-    let (session, hub) = (request.session, socket.hub.clone());
-    let call = ShardCall::History { session, page, limit, site };
+    let session = request.session;
+    let read = ConversationRead::History { session, page, limit };
     if let Who::Visitor { session: own, is_identified, .. } = who
         && own != session
     {
-        return earlier_history(socket, id, is_identified.then_some(own), session, call);
-    }
-    if let Who::Visitor { visitor, .. } = who {
-        return forward_to_shard(socket, who, id, session, call, move |reply| {
-            history_page(&hub, session, visitor, reply, false)
-        });
+        return earlier_history(socket, id, is_identified.then_some(own), session, read);
     }
     // An agent may read a session that the socket does not follow. Its visitor is then unknown and must be looked up.
-    let known = socket.with(|state| state.subscription(session).and_then(|sub| sub.visitor));
-    match known {
-        Some(visitor) => {
-            forward_to_shard(socket, who, id, session, call, move |reply| {
-                history_page(&hub, session, visitor, reply, true)
-            });
+    let known = match who {
+        Who::Visitor { visitor, .. } => Some(visitor),
+        Who::Agent { .. } => socket.with(|state| state.subscription(session).and_then(|sub| sub.visitor)),
+    };
+    let hub = socket.hub.clone();
+    ask(socket, who, id, session, |_, shard| {
+        let page = hub.read_shard(shard, who.reader(), read);
+        async move {
+            let page = page.await;
+            let ShardReply::History { .. } = page else { return Err(page) };
+            let visitor = match known {
+                Some(visitor) => visitor,
+                None => read_visitor(&hub, shard, who.reader(), session).await?,
+            };
+            Ok(history_page(&hub, session, visitor, &page, matches!(who, Who::Agent { .. })))
         }
-        None => unfollowed_history(socket, who, id, session, call),
-    }
+    });
 }
 
 fn history_page(
@@ -394,18 +394,19 @@ fn history_page(
 
 /// Reads the history of a session that a sign-in has linked to `own`. `own` is `None` for an unverified visitor, who
 /// might be impersonating that customer. A refusal is final: the widget then deletes its copy.
-fn earlier_history(socket: &Arc<Socket>, id: u64, own: Option<SessionId>, earlier: SessionId, call: ShardCall) {
+fn earlier_history(socket: &Arc<Socket>, id: u64, own: Option<SessionId>, earlier: SessionId, read: ConversationRead) {
     let hub = socket.hub.clone();
-    forward_to_target(socket, id, Target::Session(earlier), move |router, shard| async move {
+    forward_to_target(socket, id, Target::Session(earlier), move |_, shard| async move {
         let own = own.ok_or(ShardReply::Refused(Refused::NotYours))?;
         // The page comes first, because only this call distinguishes a missing session from a missing leader.
-        let page = match router.call(shard, call).await {
+        let reader = Reader::visitor(own);
+        let page = match hub.read_shard(shard, reader, read).await {
             page @ ShardReply::History { .. } => page,
             ShardReply::Refused(Refused::UnknownSession) => return Err(ShardReply::Refused(Refused::NotYours)),
             other => return Err(other),
         };
         let node = hub.node().ok_or(ShardReply::Unknown)?;
-        let view = ask_leader(&node, shard, &SessionRequest { session: earlier }).await.ok_or(ShardReply::Unknown)?;
+        let view = ask_leader(&node, shard, &SessionRequest::new(reader, earlier)).await.ok_or(ShardReply::Unknown)?;
         if view.merged_into != Some(own) {
             return Err(ShardReply::Refused(Refused::NotYours));
         }
@@ -413,22 +414,20 @@ fn earlier_history(socket: &Arc<Socket>, id: u64, own: Option<SessionId>, earlie
     });
 }
 
-/// Reads the history of a session that this socket does not follow. A second call looks up its visitor.
-fn unfollowed_history(socket: &Arc<Socket>, who: Who, id: u64, session: SessionId, call: ShardCall) {
-    let hub = socket.hub.clone();
-    ask(socket, who, id, session, |router, shard| {
-        let page = router.call(shard, call);
-        async move {
-            let page = page.await;
-            let ShardReply::History { .. } = page else { return Err(page) };
-            let state = router.call(shard, ShardCall::Attach { session, token: None, after: Some(u64::MAX) }).await;
-            let ShardReply::Attached(state) = state else { return Err(state) };
-            if !hub.follows(session) {
-                hub.unfollow(session);
-            }
-            Ok(history_page(&hub, session, state.visitor, &page, true))
-        }
-    });
+/// Looks up the visitor of a session that the socket does not follow.
+async fn read_visitor(
+    hub: &Arc<Hub>,
+    shard: ShardId,
+    reader: Reader,
+    session: SessionId,
+) -> Result<VisitorId, ShardReply> {
+    let read = ConversationRead::Attach { session, token: None, after: Some(u64::MAX) };
+    let state = hub.read_shard(shard, reader, read).await;
+    let ShardReply::Attached(state) = state else { return Err(state) };
+    if !hub.follows(session) {
+        hub.unfollow(session);
+    }
+    Ok(state.visitor)
 }
 
 fn cursor(socket: &Arc<Socket>, who: Who, id: u64, request: Cursor) {

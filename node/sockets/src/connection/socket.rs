@@ -23,6 +23,7 @@ use proto::client::{
 };
 use proto::ids::{AgentId, SessionId, SiteId, VisitorId};
 use proto::log::command::{Event, EventBody, Party, TokenHash};
+use proto::model::reader::Reader;
 use proto::peer::{Refused, SessionState, ShardReply};
 use proto::testing::failpoints::FailPoint;
 use proto::text::Text;
@@ -43,6 +44,13 @@ pub enum Who {
 }
 
 impl Who {
+    pub fn reader(self) -> Reader {
+        match self {
+            Who::Visitor { session, .. } => Reader::visitor(session),
+            Who::Agent { agent, site } => Reader::agent(site, agent),
+        }
+    }
+
     pub fn party(self) -> Party {
         match self {
             Who::Visitor { .. } => Party::Visitor,

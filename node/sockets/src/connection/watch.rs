@@ -8,7 +8,7 @@ use proto::client::limits::RESUME_SESSIONS_MAX;
 use proto::client::{ErrorCode, ErrorInfo, Reply, Watch};
 use proto::ids::{AgentId, SessionId};
 use proto::log::command::{AgentRole, Target};
-use proto::peer::{Refused, ShardReply};
+use proto::peer::ShardReply;
 use std::sync::Arc;
 
 /// The agent's role, as this node knows it.
@@ -24,7 +24,7 @@ pub fn can_watch(hub: &Hub, agent: AgentId) -> bool {
 
 /// Starts or stops following a session of the supervisor's site.
 pub fn watch(socket: &Arc<Socket>, who: Who, id: u64, Watch { session, on, seq }: Watch) {
-    let Who::Agent { agent, site } = who else { return socket.error(Some(id), forbidden()) };
+    let Who::Agent { agent, .. } = who else { return socket.error(Some(id), forbidden()) };
     if !can_watch(&socket.hub, agent) {
         return socket.error(Some(id), forbidden());
     }
@@ -41,9 +41,9 @@ pub fn watch(socket: &Arc<Socket>, who: Who, id: u64, Watch { session, on, seq }
             return Ok(Reply::Ok);
         }
         let hub = task_socket.hub.clone();
-        let found = match hub.attach_session(&task_socket, session, None, seq, true).await {
-            Ok(found) => found,
-            // The socket already follows the session, so the session is known to belong to this site.
+        match hub.attach_session(&task_socket, session, None, seq, true).await {
+            Ok(_) => {}
+            // The socket already follows the session, so the session is known to be visible.
             Err(ShardReply::Done) => {
                 task_socket.with(|state| state.subscription(session).into_iter().for_each(|sub| sub.watching = true));
                 return Ok(Reply::Ok);
@@ -54,10 +54,6 @@ pub fn watch(socket: &Arc<Socket>, who: Who, id: u64, Watch { session, on, seq }
                 hub.follow_open(&task_socket, agent);
                 return Err(other);
             }
-        };
-        if found.site != site {
-            hub.detach(&task_socket, session);
-            return Err(ShardReply::Refused(Refused::NotYours));
         }
         hub.start_delivery(&task_socket, session);
         Ok(Reply::Ok)

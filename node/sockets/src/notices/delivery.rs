@@ -17,6 +17,7 @@ use node_base::util::egress::{Allowed, Egress, EgressClients};
 use parking_lot::Mutex;
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::Target;
+use proto::model::reader::Reader;
 use reqwest::Url;
 use reqwest::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
 use serde::Serialize;
@@ -236,7 +237,7 @@ fn topic(session: SessionId) -> String {
 
 /// Builds the plaintext payload of a notification.
 async fn payload(node: &ClusterNode, notice: &Notice) -> Vec<u8> {
-    let request = LinesRequest { site: notice.site, sessions: vec![notice.session] };
+    let request = LinesRequest { reader: Reader::agent(notice.site, notice.agent), sessions: vec![notice.session] };
     let found: Option<Lines> = ask_leader(node, node.router.shard_of(Target::Session(notice.session)), &request).await;
     let line = found.and_then(|found| found.lines.into_iter().next());
     let (name, last) = line.map(|line| (line.name, line.text)).unwrap_or_default();

@@ -3,9 +3,12 @@
 //! Invariant: an offer causes one notification, no matter how often the agent's state changes in the meantime.
 
 use chat::Effect;
+#[expect(clippy::disallowed_types, reason = "delivery: each notification is then checked for its agent")]
+use chat::UnguardedReads;
 use cluster::shard::Shard;
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{Event, EventBody, Party};
+use proto::model::reader::Reader;
 use serde::Serialize;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -97,7 +100,7 @@ pub fn notices_for_event(shard: &Shard, session: SessionId, event: &Event) -> Ve
     let Ok(Some(view)) = shard.peek(|state, rows| state.session(rows, session)) else { return Vec::new() };
     let site = view.site;
     let notice = |agent: AgentId, kind: Kind, text: Option<String>| Notice { site, agent, session, kind, text };
-    match &event.body {
+    let mut notices: Vec<Notice> = match &event.body {
         body if body.message_author().is_some() => {
             let assignee = view.open.and_then(|open| open.agent);
             assignee.map(|agent| notice(agent, Kind::Message, None)).into_iter().collect()
@@ -108,7 +111,12 @@ pub fn notices_for_event(shard: &Shard, session: SessionId, event: &Event) -> Ve
             let others = mentions.iter().filter(|agent| Party::Agent(**agent) != from);
             others.map(|agent| notice(*agent, Kind::Mention, Some(text.to_owned()))).collect()
         }
-    }
+    };
+    notices.retain(|notice| {
+        let reader = Reader::agent(site, notice.agent);
+        matches!(shard.peek(|state, rows| state.seen_by(reader).is_hidden(rows, session)), Ok(false))
+    });
+    notices
 }
 
 /// Returns the notifications for an agent's new offers.

@@ -6,7 +6,8 @@ use super::replay::{CATCH_UP_BYTES_MAX, REPLAY_BYTES_MAX, wait_for_room};
 use crate::connection::Socket;
 use proto::ids::{AgentId, SessionId, ShardId};
 use proto::log::command::Target;
-use proto::peer::{Page, Refused, ShardCall, ShardReply};
+use proto::model::reader::Reader;
+use proto::peer::{ConversationRead, Page, Refused, ShardCall, ShardReply};
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
@@ -73,8 +74,9 @@ impl Hub {
             let cursor = socket.with(|state| state.subscription(session).and_then(|sub| sub.cursor));
             let (Some(cursor), Some(router)) = (cursor, self.router()) else { return };
             let shard = router.shard_of(Target::Session(session));
-            let call = ShardCall::History { session, page: Page::After(cursor), limit: PAGE, site: None };
-            match router.call(shard, call).await {
+            let Some(who) = socket.with(|state| state.who) else { return };
+            let read = ConversationRead::History { session, page: Page::After(cursor), limit: PAGE };
+            match self.read_shard(shard, who.reader(), read).await {
                 ShardReply::History { events, head } => {
                     for event in &events {
                         // Other sessions may have filled the queue since the read began.
@@ -135,16 +137,22 @@ impl Hub {
         }
     }
 
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "delivery: it renews the node's subscription, and each socket has attached with its own reader"
+    )]
     pub(super) async fn reattach_session(self: Arc<Self>, shard: ShardId, session: SessionId) {
         loop {
             let sockets = self.sockets_of(session);
-            let Some(router) = self.router().filter(|_| !sockets.is_empty()) else { return };
+            if sockets.is_empty() || self.router().is_none() {
+                return;
+            }
             let lowest = sockets
                 .iter()
                 .filter_map(|socket| socket.with(|state| state.subscription(session).and_then(|sub| sub.cursor)))
                 .min();
-            match router.call(shard, ShardCall::Attach { session, token: None, after: lowest.or(Some(u64::MAX)) }).await
-            {
+            let read = ConversationRead::Attach { session, token: None, after: lowest.or(Some(u64::MAX)) };
+            match self.read_shard(shard, Reader::system(None), read).await {
                 ShardReply::Attached(found) => {
                     // A leader may have died before it pushed a logout. Sockets that sent hello after this call are not
                     // checked.

@@ -2,11 +2,13 @@
 //! Invariant: a socket gets events only after its welcome, starting at the sequence number that the leader returned.
 
 use super::hub::{Hub, RETRY_AFTER};
-use crate::connection::Socket;
+use crate::calls::shards::read_shard;
+use crate::connection::{Socket, Who};
 use proto::client::{Mention, Offered, Reply, Seat, ServerFrame};
-use proto::ids::{AgentId, SessionId};
+use proto::ids::{AgentId, SessionId, ShardId};
 use proto::log::command::Target;
-use proto::peer::{AgentState, SessionState, ShardCall, ShardReply};
+use proto::model::reader::Reader;
+use proto::peer::{AgentState, ConversationRead, SessionState, ShardReply};
 use std::sync::Arc;
 
 /// Sends an agent's state to a socket. Call this under the hub's lock, so that an older state cannot follow a newer
@@ -24,6 +26,22 @@ fn is_watched(socket: &Socket, session: SessionId) -> bool {
 }
 
 impl Hub {
+    /// Like [`read_shard`], on this hub's node.
+    pub(crate) fn read_shard(
+        &self,
+        shard: ShardId,
+        reader: Reader,
+        read: ConversationRead,
+    ) -> impl Future<Output = ShardReply> + Send + use<> {
+        let pending = self.node().map(|node| read_shard(&node, shard, reader, read));
+        async move {
+            match pending {
+                Some(pending) => pending.await,
+                None => ShardReply::Unknown,
+            }
+        }
+    }
+
     pub fn agent_changed(self: &Arc<Self>, agent: AgentId, state: AgentState) {
         let AgentState { version, open, offers, state, mentions, .. } = state;
         let offers = offers.into_iter().map(|(session, offer, until)| Offered { session, offer, until });
@@ -177,7 +195,10 @@ impl Hub {
     ) -> Result<SessionState, ShardReply> {
         let Some(router) = self.router() else { return Err(ShardReply::Unknown) };
         let shard = router.shard_of(Target::Session(session));
-        let reply = router.call(shard, ShardCall::Attach { session, token, after }).await;
+        // A visitor's hello attaches before the socket has an identity, and the leader checks their token.
+        let known = socket.with(|state| state.who).map(Who::reader);
+        let reader = known.or(token.map(|_| Reader::visitor(session))).unwrap_or_default();
+        let reply = self.read_shard(shard, reader, ConversationRead::Attach { session, token, after }).await;
         let ShardReply::Attached(found) = reply else { return Err(reply) };
         let after = after.unwrap_or(found.open_from - 1).min(found.head);
         socket.with(|state| {

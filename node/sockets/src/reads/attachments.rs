@@ -7,6 +7,7 @@ use node_base::util::secrets::same_hash;
 use proto::ids::{AttachmentId, SessionId};
 use proto::log::command::{SecretBytes, TokenHash};
 use proto::model::attachment::Variant;
+use proto::model::reader::Reader;
 use proto::peer::{Refused, ShardReply};
 use std::sync::Arc;
 
@@ -14,18 +15,19 @@ use std::sync::Arc;
 /// notes are hidden.
 pub async fn attachment(
     shard: &Arc<Shard>,
+    reader: Reader,
     session: SessionId,
     id: AttachmentId,
     token: Option<TokenHash>,
 ) -> ShardReply {
     let read = |state: &mut chat::Shard, rows: &dyn chat::Rows| {
-        let Some(view) = state.session(rows, session)? else {
+        let Some(view) = state.seen_by(reader).session(rows, session)? else {
             return Ok(ShardReply::Refused(Refused::UnknownSession));
         };
         if token.is_some_and(|token| !view.tokens.iter().any(|known| same_hash(known, &token))) {
             return Ok(ShardReply::Refused(Refused::BadToken));
         }
-        let mut found = state.attachment(rows, session, id)?;
+        let mut found = state.seen_by(reader).attachment(rows, session, id)?;
         if let Some(seq) = token.and(found.as_ref()).and_then(|found| found.seq)
             && state.is_internal_event(rows, session, seq)?
         {

@@ -4,6 +4,7 @@
 use cluster::shard::Shard;
 use proto::client::limits::QUEUE_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId};
+use proto::model::reader::Reader;
 use proto::model::resources::ItemKind;
 use proto::peer::ShardReply;
 use std::sync::Arc;
@@ -20,10 +21,10 @@ const AUDIT_BYTES_MAX: usize = 1 << 20;
 pub const POSITIONS_MAX: usize = 1_000;
 
 /// Reads the conversations at the head of the queue. The read is linearizable.
-pub async fn queue(shard: &Arc<Shard>, site: SiteId, limit: u32) -> ShardReply {
+pub async fn queue(shard: &Arc<Shard>, reader: Reader, limit: u32) -> ShardReply {
     let limit = (limit as usize).min(QUEUE_LIMIT_MAX as usize);
     let reply = |(waiting, total)| ShardReply::Queue { waiting, total };
-    shard.read_or_halt(|state, rows| state.waiting(rows, site, limit), reply).await
+    shard.read_or_halt(|state, rows| state.waiting(rows, reader, limit), reply).await
 }
 
 /// The queue positions of these sessions, as this leader knows them. They may be slightly stale, which is acceptable
@@ -63,15 +64,15 @@ pub async fn audit(shard: &Arc<Shard>, site: SiteId, after: u64, limit: u32) -> 
 
 /// Reads a site's events in this shard after the feed position `after`. They come from applied state, so they are
 /// committed even if this replica is no longer the leader.
-pub async fn feed(shard: &Arc<Shard>, site: SiteId, after: u64, limit: u32) -> ShardReply {
+pub async fn feed(shard: &Arc<Shard>, reader: Reader, after: u64, limit: u32) -> ShardReply {
     let limit = limit.min(FEED_ITEMS_MAX) as usize;
     if shard.serving().is_none() {
         return shard.not_leader();
     }
-    let mut found = shard.peek_with_archive(|state, rows| state.feed(rows, site, after, limit, FEED_BYTES_MAX)).await;
+    let mut found = shard.peek_with_archive(|state, rows| state.feed(rows, reader, after, limit, FEED_BYTES_MAX)).await;
     if matches!(&found, Ok(page) if page.head < after) {
         // The caller has seen later events, so this replica may no longer be the leader: ask a quorum.
-        found = shard.read_with_archive(|state, rows| state.feed(rows, site, after, limit, FEED_BYTES_MAX)).await;
+        found = shard.read_with_archive(|state, rows| state.feed(rows, reader, after, limit, FEED_BYTES_MAX)).await;
     }
     match found {
         Ok(page) => ShardReply::Feed(page),

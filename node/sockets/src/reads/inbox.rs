@@ -15,6 +15,7 @@ use node_base::peer_request::PeerRequest;
 use proto::client::{InboxLine, SlaCounts, SlaState};
 use proto::ids::{AgentId, SessionId, ShardId, SiteId, TeamId};
 use proto::log::command::Target;
+use proto::model::reader::Reader;
 use proto::peer::search::Standing;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -90,7 +91,8 @@ impl<'de> Deserialize<'de> for Place {
 /// A query for conversations: filters, order and page.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct InboxRequest {
-    pub site: SiteId,
+    #[serde(flatten)]
+    pub reader: Reader,
     /// Empty: all states.
     pub states: Vec<SessionState>,
     pub agent: Option<AgentId>,
@@ -122,9 +124,9 @@ pub struct InboxRequest {
 
 impl InboxRequest {
     /// The first page without filters.
-    pub fn all(site: SiteId, sort: Sort, limit: usize) -> InboxRequest {
+    pub fn all(reader: Reader, sort: Sort, limit: usize) -> InboxRequest {
         InboxRequest {
-            site,
+            reader,
             states: Vec::new(),
             agent: None,
             team: None,
@@ -164,7 +166,7 @@ impl InboxRequest {
 
     fn filter(&self, standings: Vec<Standing>) -> InboxFilter {
         InboxFilter {
-            site: self.site,
+            reader: self.reader,
             standings,
             contacts: false,
             agent: self.agent,
@@ -245,12 +247,12 @@ pub struct Counts {
 /// Returns the inbox rows of those sessions whose shards this node leads.
 /// # Errors
 /// As for `local_list`.
-pub fn local_lines(node: &ClusterNode, site: SiteId, sessions: &[SessionId]) -> Result<Lines, Problem> {
+pub fn local_lines(node: &ClusterNode, reader: Reader, sessions: &[SessionId]) -> Result<Lines, Problem> {
     let mut found = Lines::default();
     for shard in node.router.led() {
         found.shards.push(shard.id);
         for session in sessions.iter().filter(|session| node.router.shard_of(Target::Session(**session)) == shard.id) {
-            found.lines.extend(peek(&shard, |state, rows| state.session_summary(rows, site, *session))?);
+            found.lines.extend(peek(&shard, |state, rows| state.session_summary(rows, reader, *session))?);
         }
     }
     Ok(found)
@@ -301,7 +303,7 @@ pub fn local_list(node: &ClusterNode, request: &InboxRequest) -> Result<PartialI
     let page = read_list(node, request, &[open, closed], |shard, position| {
         let session = position.session;
         if !request.includes_earlier {
-            return line(shard, session);
+            return line(shard, request.reader, session);
         }
         let listed = peek(shard, |state, rows| state.listed_conversation(rows, position, &filter))?;
         let Some(ListedConversation { line, last_seq }) = listed else { return Ok(None) };
@@ -316,11 +318,11 @@ pub fn local_list(node: &ClusterNode, request: &InboxRequest) -> Result<PartialI
 fn count_unread(node: &ClusterNode, filter: &InboxFilter) -> Result<u64, Problem> {
     let mut count = 0;
     for shard in node.router.led() {
-        let (reader, rows) = shard.detach(|state| state.inbox_reader(filter.site));
+        let (reader, rows) = shard.detach(|state| state.inbox_reader(filter.reader.site()));
         let (stored, changed) = reader.stored_unread(&rows, filter).map_err(|error| unreadable(&shard, &error))?;
         count += stored;
         for session in changed {
-            count += u64::from(line(&shard, session)?.is_some_and(|line| line.unread > 0));
+            count += u64::from(line(&shard, filter.reader, session)?.is_some_and(|line| line.unread > 0));
         }
     }
     Ok(count)
@@ -333,7 +335,7 @@ pub fn local_customers(node: &ClusterNode, request: &InboxRequest) -> Result<Par
     let (open, closed) = request.filters();
     let contacts = InboxFilter { contacts: true, ..request.filter(Vec::new()) };
     read_list(node, request, &[open, closed, Some(contacts)], |shard, InboxPosition { session, .. }| {
-        let customer = peek(shard, |state, rows| state.customer(rows, request.site, session))?;
+        let customer = peek(shard, |state, rows| state.customer(rows, request.reader.site(), session))?;
         Ok(customer.filter(|customer| !customer.is_erased).map(|customer| Customer::of(session, customer)))
     })
 }
@@ -357,8 +359,8 @@ fn read_list<Line>(
         let ((reader, past), rows) = shard.detach(|state| {
             // Only sessions have the details that `who` searches.
             let scans_earlier = request.includes_earlier && request.who.is_empty();
-            let past = scans_earlier.then(|| state.past_conversation_reader(request.site));
-            (state.inbox_reader(request.site), past)
+            let past = scans_earlier.then(|| state.past_conversation_reader(request.reader.site()));
+            (state.inbox_reader(request.reader.site()), past)
         });
         if let Some(past) = past {
             let after = request.after.map(|Place(after)| after);
@@ -452,9 +454,12 @@ pub fn local_changes(node: &ClusterNode, requests: &[ChangesRequest]) -> Result<
                 })?),
             };
             changes.heads.insert(shard.id, *next);
+            // The asking node sends the same changes to all agents of the site.
+            let shared = Reader::from(request.site);
             for &session in changed.get(&request.site).into_iter().flatten() {
-                match line(&shard, session)? {
+                match line(&shard, shared, session)? {
                     Some(line) => changes.lines.push(line),
+                    None if peek(&shard, |state, rows| state.seen_by(shared).is_hidden(rows, session))? => {}
                     None => changes.gone.push(session),
                 }
             }
@@ -463,8 +468,8 @@ pub fn local_changes(node: &ClusterNode, requests: &[ChangesRequest]) -> Result<
     Ok(all)
 }
 
-fn line(shard: &Shard, session: SessionId) -> Result<Option<InboxLine>, Problem> {
-    peek(shard, |state, rows| state.inbox_summary(rows, session))
+fn line(shard: &Shard, reader: Reader, session: SessionId) -> Result<Option<InboxLine>, Problem> {
+    peek(shard, |state, rows| state.seen_by(reader).inbox_summary(rows, session))
 }
 
 impl PeerRequest for InboxRequest {
@@ -489,7 +494,8 @@ impl PeerRequest for CountsRequest {
 /// Requests the inbox rows of these sessions, whether or not a list contains them.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct LinesRequest {
-    pub site: SiteId,
+    #[serde(flatten)]
+    pub reader: Reader,
     pub sessions: Vec<SessionId>,
 }
 

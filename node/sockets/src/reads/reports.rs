@@ -11,6 +11,7 @@ use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
 use proto::ids::{SessionId, ShardId, SiteId};
 use proto::log::command::Target;
+use proto::model::reader::Reader;
 use proto::peer::ShardReply;
 use proto::peer::drilldown::DrilldownFilter;
 use proto::peer::report::{ConversationSummary, ConversationTimes, ReportRequest};
@@ -124,11 +125,11 @@ pub type SessionTimes = Vec<(SessionId, Option<ConversationTimes>)>;
 /// The times of those sessions whose shards this node leads.
 /// # Errors
 /// Rows cannot be read.
-pub fn local_times(node: &ClusterNode, site: SiteId, sessions: &[SessionId]) -> Result<SessionTimes, Problem> {
+pub fn local_times(node: &ClusterNode, reader: Reader, sessions: &[SessionId]) -> Result<SessionTimes, Problem> {
     let mut found = Vec::new();
     for shard in node.router.led() {
         for session in sessions.iter().filter(|session| node.router.shard_of(Target::Session(**session)) == shard.id) {
-            let times = shard.peek(|state, rows| state.conversation_times(rows, site, *session));
+            let times = shard.peek(|state, rows| state.conversation_times(rows, reader, *session));
             found.push((*session, times.map_err(|error| unreadable(&shard, &error))?));
         }
     }
@@ -138,7 +139,8 @@ pub fn local_times(node: &ClusterNode, site: SiteId, sessions: &[SessionId]) -> 
 /// Requests the times of these sessions' last conversations, in the shards that a node leads.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct ConversationTimesRequest {
-    pub site: SiteId,
+    #[serde(flatten)]
+    pub reader: Reader,
     pub sessions: Vec<SessionId>,
 }
 
@@ -178,7 +180,7 @@ pub fn past_conversations(
 ) -> Result<PastConversationsPage, Problem> {
     let shard = led_shard(node, request.shard)?;
     let (_, Some(filter)) = request.list.filters() else { return Ok(PastConversationsPage::default()) };
-    let (reader, rows) = shard.detach(|state| state.past_conversation_reader(filter.site));
+    let (reader, rows) = shard.detach(|state| state.past_conversation_reader(filter.reader.site()));
     let page = reader.page(&rows, &filter, request.after, request.list.limit.clamp(1, LINES_MAX));
     let (found, next) = page.map_err(|error| unreadable(&shard, &error))?;
     let mut conversations = Vec::new();

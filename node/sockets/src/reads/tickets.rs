@@ -7,9 +7,10 @@ use chat::{ListDetails, NumberKey};
 use cluster::node::ClusterNode;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
-use proto::ids::{AgentId, SessionId, ShardId, SiteId};
+use proto::ids::{AgentId, SessionId, ShardId};
 use proto::log::command::Target;
 use proto::model::customer::Trust;
+use proto::model::reader::Reader;
 use proto::model::ticket::Priority;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -164,7 +165,8 @@ impl TicketView {
 /// Requests the tickets, newest numbers and customers of `sessions`, and the conversation that has `number`.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct TicketsRequest {
-    pub site: SiteId,
+    #[serde(flatten)]
+    pub reader: Reader,
     pub sessions: Vec<SessionId>,
     pub number: Option<u64>,
 }
@@ -188,14 +190,16 @@ pub struct PartialTickets {
 /// # Errors
 /// Rows cannot be read, or the cluster still uses a version without lists.
 pub fn local(node: &ClusterNode, request: &TicketsRequest) -> Result<PartialTickets, Problem> {
-    let (site, mut found) = (request.site, PartialTickets::default());
+    let reader = request.reader;
+    let site = reader.site();
+    let mut found = PartialTickets::default();
     for shard in node.router.led() {
         found.shards.push(shard.id);
         let is_local = |target| node.router.shard_of(target) == shard.id;
         for session in request.sessions.iter().copied().filter(|session| is_local(Target::Session(*session))) {
-            let Some(ticket) = peek(&shard, |state, rows| state.ticket(rows, site, session))? else { continue };
+            let Some(ticket) = peek(&shard, |state, rows| state.ticket(rows, reader, session))? else { continue };
             let ListDetails { mailbox, resolved_by, received_ms } =
-                peek(&shard, |state, rows| state.list_details(rows, session))?;
+                peek(&shard, |state, rows| state.seen_by(reader).list_details(rows, session))?;
             let trust = peek(&shard, |state, rows| state.session_details(rows, site, session))?.map(|own| own.trust);
             found.tickets.push(TicketView {
                 trust,

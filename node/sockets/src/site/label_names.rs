@@ -3,6 +3,8 @@
 use super::site_lists::SiteList;
 use crate::push::Hub;
 use crate::reads::lists::ListKind;
+#[expect(clippy::disallowed_types, reason = "delivery: it corrects the spelling of a write's label")]
+use chat::UnguardedReads;
 use cluster::shard::Shard;
 use proto::ids::SiteId;
 use proto::log::command::Command;

@@ -14,6 +14,7 @@ use proto::client::{Reply, ServerFrame, TriggerWaits, Triggers};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Target};
 use proto::model::action::{Prompt, RepeatPolicy};
+use proto::model::reader::Reader;
 use proto::peer::{ShardCall, ShardReply};
 use proto::variables;
 use std::sync::Arc;
@@ -119,7 +120,12 @@ fn visitor_data(view: &SessionView) -> VisitorData<'_> {
 }
 
 async fn view_of(node: &Arc<ClusterNode>, session: SessionId) -> Option<SessionView> {
-    ask_leader(node, node.router.shard_of(Target::Session(session)), &SessionRequest { session }).await
+    ask_leader(
+        node,
+        node.router.shard_of(Target::Session(session)),
+        &SessionRequest::new(Reader::visitor(session), session),
+    )
+    .await
 }
 
 /// Whether triggers may be shown to the visitor at all.

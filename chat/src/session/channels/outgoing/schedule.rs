@@ -12,6 +12,7 @@ use proto::ids::{SessionId, SiteId};
 use proto::model::channel::FailureReason;
 use proto::model::email::{Email, EmailRules, EmailStage};
 use proto::model::outbox::{Outcome, Outgoing, Purpose, State};
+use proto::model::reader::Reader;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An email that was due this long ago and never tried is dropped: no node was sending emails then.
@@ -200,11 +201,15 @@ impl Shard {
     pub(crate) fn list_outgoing(
         &self,
         rows: &dyn Rows,
-        site: SiteId,
+        reader: Reader,
         limit: usize,
     ) -> Result<(Vec<Email>, u64), ApplyError> {
+        let site = reader.site();
         let mut all: Vec<(u64, Email)> = Vec::new();
         for (session, queue) in self.work.email_queues.all().filter(|(_, queue)| queue.site == site) {
+            if self.seen_by(reader).is_hidden(rows, session)? {
+                continue;
+            }
             for email in &queue.emails {
                 // The caller knows the site's delay, and adds it to this time.
                 let since_ms = if email.due_ms == 0 { email.queued_ms } else { email.failing_since_ms };
@@ -216,7 +221,7 @@ impl Shard {
                 continue;
             }
             let read = |one: &Session| one.link.get().filter(|_| one.has_mailbox()).map(|link| link.queue.clone());
-            for queued in self.with_session(rows, key.session, read)?.flatten().unwrap_or_default() {
+            for queued in self.with_visible_session(rows, reader, key.session, read)?.flatten().unwrap_or_default() {
                 let email = Outgoing::new(queued.seq, Purpose::Reply, (queued.seq, queued.seq), queued.since_ms);
                 let email = Outgoing { state: State::Sealed, due_ms: queued.since_ms, ..email };
                 all.push((queued.since_ms, email.to_email(site, key.session)));

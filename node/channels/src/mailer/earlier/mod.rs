@@ -14,6 +14,8 @@ use super::compose::{self, Site};
 use super::transport::Transport;
 use actix_web::web::Data;
 use channels::gate::{self, Permit, Recipient};
+#[expect(clippy::disallowed_types, reason = "delivery to channels and by email")]
+use chat::UnguardedReads;
 use chat::limits::GIVE_UP_MS;
 use chat::{EmailKey, EmailProgress, SessionView};
 use cluster::meta::MetaState;

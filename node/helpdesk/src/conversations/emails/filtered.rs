@@ -1,6 +1,6 @@
 //! The routes that list the emails that opened no conversation, and release them.
 
-use crate::tenant::Tenant;
+use crate::tenant::AsReader;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query};
 use futures_util::future::join_all;
@@ -8,7 +8,7 @@ use node_base::http::problem::Problem;
 use node_channels::email::filtered::{self, change_thread, email_state};
 use node_services::app::App;
 use node_services::http::extractors::Answer;
-use node_sockets::calls::sessions::{SessionPath, parse_session_id, read_site_session};
+use node_sockets::calls::sessions::{SessionPath, read_site_session};
 use node_sockets::reads::filtered::{FILTERED_PAGE_MAX, FilteredRequest, of_shard};
 use proto::ids::SessionId;
 use proto::model::thread::{FilteredLine, ThreadChange};
@@ -74,12 +74,12 @@ pub struct ReleasedEmail {
     session: SessionId,
 }
 
-pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<FilteredQuery>) -> Answer<FilteredEmails> {
+pub async fn list(app: Data<App>, AsReader(reader): AsReader, query: Query<FilteredQuery>) -> Answer<FilteredEmails> {
     let invalid = || Problem::bad_request("after: must be the `next` value of a page");
     let after = query.after.as_deref().map(|text| parse_cursor(text).ok_or_else(invalid)).transpose()?;
     let shards = app.cluster.router.shards();
     let pages = join_all(
-        shards.into_iter().map(|shard| of_shard(&app, FilteredRequest { shard, site, after, has_spam: true })),
+        shards.into_iter().map(|shard| of_shard(&app, FilteredRequest { shard, reader, after, has_spam: true })),
     )
     .await;
     let partial = pages.iter().any(Result::is_err);
@@ -104,17 +104,24 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<FilteredQue
 
 pub async fn release(
     app: Data<App>,
-    Tenant(site): Tenant,
+    AsReader(reader): AsReader,
     path: Path<SessionPath>,
     body: Json<ReleaseEmailBody>,
 ) -> Answer<ReleasedEmail> {
-    let session = Box::pin(filtered::release(&app, site, parse_session_id(&path.session)?, body.always_allow)).await?;
+    let site = reader.site();
+    let listed = read_site_session(&app, reader, &path.session).await?.session;
+    let session = Box::pin(filtered::release(&app, site, listed, body.always_allow)).await?;
     Ok(Json(ReleasedEmail { session }))
 }
 
 /// Succeeds even if the sender was not allowed.
-pub async fn disallow(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Result<HttpResponse, Problem> {
-    let session = read_site_session(&app, site, &path.session).await?.session;
+pub async fn disallow(
+    app: Data<App>,
+    AsReader(reader): AsReader,
+    path: Path<SessionPath>,
+) -> Result<HttpResponse, Problem> {
+    let site = reader.site();
+    let session = read_site_session(&app, reader, &path.session).await?.session;
     let thread = email_state(&app, site, session).await?.and_then(|state| state.thread);
     let sender = thread.and_then(|thread| thread.parent).unwrap_or(session);
     if email_state(&app, site, sender).await?.is_some_and(|state| state.is_always_allowed) {

@@ -13,11 +13,12 @@ use node_services::auth::access::Caller;
 use node_services::http::extractors::Answer;
 use node_sockets::attachment_urls;
 use node_sockets::calls::sessions::{SessionPath, read_site_session};
-use node_sockets::calls::shards::{call_session, read_history};
+use node_sockets::calls::shards::{read_events, read_history};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Event, EventBody, Party};
+use proto::model::reader::Reader;
 use proto::model::thread::{EmailAddress, EmailState, HeadersEvent, Verification};
-use proto::peer::{Page, ShardCall, ShardReply};
+use proto::peer::Page;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -142,9 +143,8 @@ pub async fn list(
     path: Path<SessionPath>,
     query: Query<EmailsQuery>,
 ) -> Answer<ConversationEmails> {
-    let site = caller.site;
-    let session = read_site_session(&app, site, &path.session).await?.session;
-    let events = read_history(&app, site, session, query.before.map_or(Page::Latest, Page::Before)).await?;
+    let session = read_site_session(&app, caller.reader(), &path.session).await?.session;
+    let events = read_history(&app, caller.reader(), session, query.before.map_or(Page::Latest, Page::Before)).await?;
     Ok(Json(Box::pin(of_page(&app, &caller, session, &events)).await?))
 }
 
@@ -166,7 +166,7 @@ pub(crate) async fn of_page(
     };
     let always_allowed = sender.is_some_and(|sender| sender.is_always_allowed);
     let account = state.as_ref().and_then(|state| accounts::find(app, site, &state.account));
-    let mut emails = emails_among(app, site, session, events, has_original).await?;
+    let mut emails = emails_among(app, caller.reader(), session, events, has_original).await?;
     if let Some((account, state)) = account.as_ref().zip(state.as_ref()) {
         let is_listed = |of: u64| emails.iter().any(|email| email.of == Some(of));
         let last_reply = events.iter().rev().find_map(|event| match &event.body {
@@ -209,18 +209,16 @@ pub(crate) async fn of_page(
 /// The emails among consecutive events, without those that were undone.
 pub(crate) async fn emails_among(
     app: &Data<App>,
-    site: SiteId,
+    reader: Reader,
     session: SessionId,
     events: &[Event],
     has_original: bool,
 ) -> Result<Vec<EmailHeadersView>, Problem> {
+    let site = reader.site();
     let mut recalled: Vec<u64> = events.iter().filter_map(recalled_seq).collect();
     // The message of the first email can be on the previous page.
     if let Some(first) = events.first().filter(|event| matches!(event.body, EventBody::Headers(_))) {
-        let call = ShardCall::History { session, page: Page::Before(first.seq), limit: 1, site: Some(site) };
-        let ShardReply::History { events: earlier, .. } = call_session(app, session, call).await? else {
-            return Err(node_sockets::calls::meta::unexpected());
-        };
+        let (earlier, _) = read_events(app, reader, session, Page::Before(first.seq), 1).await?;
         recalled.extend(earlier.iter().filter_map(recalled_seq));
     }
     let has_trusted_server = has_trusted_server(app, site, session, events).await?;

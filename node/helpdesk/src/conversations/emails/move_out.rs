@@ -44,7 +44,7 @@ impl FileSource for StoredFiles<'_> {
 
 pub async fn move_out(app: Data<App>, caller: ReqData<Caller>, path: Path<EmailPath>) -> Answer<MovedTicket> {
     let site = caller.site;
-    let view = read_site_session(&app, site, &path.session).await?;
+    let view = read_site_session(&app, caller.reader(), &path.session).await?;
     check_owner(&caller, &view)?;
     app.cluster.require(Feature::OpenThreads).map_err(Problem::refused)?;
     let state = email_state(&app, site, view.session).await?;
@@ -54,7 +54,7 @@ pub async fn move_out(app: Data<App>, caller: ReqData<Caller>, path: Path<EmailP
     let host = NodeHost(app.clone());
     let session = Box::pin(move_email(&host, &StoredFiles(&app), &account, view.session, path.seq)).await?;
     // The leader does not push events to the node that proposed them.
-    app.hub.deliver_up_to(view.session, read_session(&app, view.session).await?.head);
-    let number = wait_for(async || Ok(read_ticket(&app, site, session).await?.number)).await.ok();
+    app.hub.deliver_up_to(view.session, read_session(&app, caller.reader(), view.session).await?.head);
+    let number = wait_for(async || Ok(read_ticket(&app, caller.reader(), session).await?.number)).await.ok();
     Ok(Json(MovedTicket { session, number }))
 }

@@ -19,9 +19,10 @@ use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::catch_up;
 use node_sockets::calls::sessions::SessionPath;
 use node_sockets::calls::shards::call_session;
-use proto::ids::{AttachmentId, SessionId, SiteId};
+use proto::ids::{AttachmentId, SessionId};
 use proto::log::command::Command;
 use proto::model::channel::ChannelChange;
+use proto::model::reader::Reader;
 use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailAddress, EmailHeaders, Verification};
 use proto::peer::ShardCall;
 use serde::Deserialize;
@@ -150,7 +151,7 @@ async fn compose(
     headers.subject = subject_line(&subject);
     if (subject.is_empty() || subject == state.subject)
         && !chat::is_on_email(&headers, &state.contact)
-        && let Some(own) = Box::pin(merged_subject(app, caller.site, session, &headers.to[0].address)).await?
+        && let Some(own) = Box::pin(merged_subject(app, caller.reader(), session, &headers.to[0].address)).await?
     {
         headers.subject = own;
     }
@@ -163,11 +164,12 @@ async fn compose(
 /// The subject of the merged thread whose customer has this address. The target's subject is another customer's text.
 async fn merged_subject(
     app: &Data<App>,
-    site: SiteId,
+    reader: Reader,
     session: SessionId,
     address: &str,
 ) -> Result<Option<String>, Problem> {
-    let tickets = by_sessions(app, site, vec![session]).await?.tickets;
+    let site = reader.site();
+    let tickets = by_sessions(app, reader, vec![session]).await?.tickets;
     for source in tickets.into_iter().flat_map(|ticket| ticket.merge_sources) {
         if let Some(state) = email_state(app, site, source).await?.filter(|state| state.contact == address) {
             return Ok(Some(state.subject));

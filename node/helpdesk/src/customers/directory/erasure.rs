@@ -28,6 +28,7 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{AgentRole, Command};
 use proto::model::customer::CustomerChange;
 use proto::model::directory::{DirectoryChange, DirectoryQuery, IdentifierKind, Tree};
+use proto::model::reader::Reader;
 use proto::peer::ShardCall;
 use proto::version::Feature;
 use serde::Serialize;
@@ -141,10 +142,11 @@ async fn find_archived(app: &App, threads: &[SessionId]) -> Result<Vec<SessionId
 }
 
 /// Counts the threads that were merged into these, and are not among them.
+#[expect(clippy::disallowed_methods, reason = "erasure covers every conversation, and this only counts them")]
 async fn count_foreign_sources(app: &App, site: SiteId, threads: &[SessionId]) -> Result<usize, Problem> {
     let mut sources = BTreeSet::new();
     for sessions in threads.chunks(DIRECTORY_PAGE_MAX) {
-        let found = tickets::by_sessions(app, site, sessions.to_vec()).await?;
+        let found = tickets::by_sessions(app, Reader::system(Some(site)), sessions.to_vec()).await?;
         sources.extend(found.tickets.into_iter().flat_map(|ticket| ticket.merge_sources));
     }
     Ok(sources.difference(&threads.iter().copied().collect()).count())

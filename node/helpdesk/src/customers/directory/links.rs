@@ -19,6 +19,7 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{AgentRole, Command};
 use proto::model::customer::CustomerChange;
 use proto::model::directory::DirectoryChange;
+use proto::model::reader::Reader;
 use proto::peer::ShardCall;
 use proto::version::Feature;
 use serde::Deserialize;
@@ -95,6 +96,7 @@ async fn link(
 }
 
 /// Undoes a sign-in, or a merge from before version 7. Waits a moment for its target, so that the response is current.
+#[expect(clippy::disallowed_methods, reason = "it checks only the links between a customer's sessions")]
 async fn unmerge(app: &App, site: SiteId, session: SessionId, into: SessionId) -> Result<(), Problem> {
     app.cluster.require(Feature::Claims).map_err(Problem::conflict)?;
     if tree(app, site, into).await?.sealed_ms.is_some() {
@@ -107,7 +109,8 @@ async fn unmerge(app: &App, site: SiteId, session: SessionId, into: SessionId) -
     // A backup that began after the first record may still have the link.
     Box::pin(record_unmerge(app, session, into)).await?;
     for _ in 0..UNMERGE_CHECKS {
-        let is_listed = if_exists(read_session(app, into).await)?.is_some_and(|view| view.merged.contains(&session));
+        let is_listed = if_exists(read_session(app, Reader::system(Some(site)), into).await)?
+            .is_some_and(|view| view.merged.contains(&session));
         if !is_listed && tree(app, site, session).await?.root() == session {
             break;
         }

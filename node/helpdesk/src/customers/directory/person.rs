@@ -10,12 +10,15 @@ use node_services::app::App;
 use node_sockets::calls::sessions::{SessionView, read_session};
 use proto::ids::{SessionId, SiteId};
 use proto::model::directory::{IdentifierKind, LinkKind, Tree};
+use proto::model::reader::Reader;
 use proto::version::Feature;
 use std::collections::BTreeSet;
 
 /// The person whose data an export has.
 pub(crate) struct Person {
     pub site: SiteId,
+    /// For whom their conversations are read.
+    pub reader: Reader,
     /// Never empty. The main session is last.
     pub sessions: Vec<SessionId>,
     /// Those of `sessions` that are other people's tickets.
@@ -26,7 +29,14 @@ pub(crate) struct Person {
 }
 
 impl Person {
-    async fn of(app: &App, site: SiteId, tree: &Tree, members: &[SessionId], main: SessionId) -> Result<Self, Problem> {
+    async fn of(
+        app: &App,
+        reader: Reader,
+        tree: &Tree,
+        members: &[SessionId],
+        main: SessionId,
+    ) -> Result<Self, Problem> {
+        let site = reader.site();
         let found = Box::pin(coverage(app, site, tree, members)).await?;
         let mut sessions = found.participant_in.clone();
         sessions.extend(found.sessions());
@@ -34,7 +44,7 @@ impl Person {
         sessions.push(main);
         let foreign = found.linked.iter().chain(&found.participant_in).copied().collect();
         let participant_in = found.participant_in.into_iter().collect();
-        Ok(Person { site, sessions, foreign, participant_in, addresses: trusted_addresses(tree, members) })
+        Ok(Person { site, reader, sessions, foreign, participant_in, addresses: trusted_addresses(tree, members) })
     }
 
     pub fn has_address(&self, address: &str) -> bool {
@@ -52,16 +62,17 @@ impl Person {
 }
 
 /// The whole customer that the session belongs to.
-pub(crate) async fn customer_person(app: &App, site: SiteId, session: SessionId) -> Result<Person, Problem> {
+pub(crate) async fn customer_person(app: &App, reader: Reader, session: SessionId) -> Result<Person, Problem> {
+    let site = reader.site();
     wait_for_links(app).await?;
     let (root, tree) = view::root(app, site, session).await?;
-    Person::of(app, site, &tree, &members_of(&tree), root.session).await
+    Person::of(app, reader, &tree, &members_of(&tree), root.session).await
 }
 
 /// The part of a customer that the visitor routes cover.
 pub(crate) async fn visitor_person(app: &App, view: &SessionView) -> Result<Person, Problem> {
     let tree = tree(app, view.site, view.session).await?;
-    Person::of(app, view.site, &tree, &visitor_members(&tree, view.session), view.session).await
+    Person::of(app, view.reader, &tree, &visitor_members(&tree, view.session), view.session).await
 }
 
 /// Where the data of these members of a customer is.
@@ -102,10 +113,11 @@ pub(super) fn visitor_members(tree: &Tree, session: SessionId) -> Vec<SessionId>
     members
 }
 
+#[expect(clippy::disallowed_methods, reason = "it reads only the links between a customer's sessions")]
 async fn merged_sessions(app: &App, members: &[SessionId]) -> Result<Vec<SessionId>, Problem> {
     let mut merged = Vec::new();
     for &member in members.iter().rev() {
-        if let Some(view) = if_exists(read_session(app, member).await)? {
+        if let Some(view) = if_exists(read_session(app, Reader::system(None), member).await)? {
             merged.extend(earlier_sessions(app, &view).await?.iter().map(|view| view.session));
         }
     }

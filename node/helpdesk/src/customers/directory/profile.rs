@@ -5,7 +5,7 @@ use super::addresses::{self, CustomerAddress};
 use super::chats::{self, WithChats};
 use super::person::members_of;
 use super::{READS_IN_FLIGHT, if_exists, sessions, view};
-use crate::tenant::Tenant;
+use crate::tenant::AsReader;
 use actix_web::web::{Data, Json, Path};
 use cluster::shard::now_ms;
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -187,7 +187,8 @@ fn reach_of(app: &App, view: &SessionView, source: Source) -> Option<CustomerRea
     is_reachable.then_some(CustomerReach { channel: view.channel, session: Some(view.session), mailbox: None, address })
 }
 
-async fn show(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<CustomerProfile> {
+async fn show(app: Data<App>, AsReader(reader): AsReader, path: Path<SessionPath>) -> Answer<CustomerProfile> {
+    let site = reader.site();
     let (root, tree) = view::root(&app, site, parse_session_id(&path.session)?).await?;
     let customer = view::completed(&app, site, root, &tree).await?;
     catch_up(&app).await;
@@ -197,7 +198,7 @@ async fn show(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> 
         let member = tree.members.iter().find(|member| member.session == details.session);
         // A merged session is listed after its target.
         let Some(member) = member.filter(|_| merged_into.is_none() || identities.is_empty()) else { continue };
-        let view = if_exists(read_session(&app, member.session).await)?;
+        let view = if_exists(read_session(&app, reader, member.session).await)?;
         reach.extend(view.and_then(|view| reach_of(&app, &view, member.identifiers.source)));
         identities.push(identity(member, details));
         let Some(WithChats { own, chats }) = WithChats::read(&app, site, member.session).await? else { continue };

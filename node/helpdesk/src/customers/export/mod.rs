@@ -7,7 +7,7 @@ mod zip;
 
 use super::directory::person::{Person, customer_person, visitor_person};
 use super::visitors::{VisitorPath, view_of};
-use crate::tenant::Tenant;
+use crate::tenant::AsReader;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query};
 use node_base::http::problem::Problem;
@@ -73,42 +73,42 @@ pub struct ExportQuery {
 
 async fn customer(
     app: Data<App>,
-    Tenant(site): Tenant,
+    AsReader(reader): AsReader,
     path: Path<SessionPath>,
     query: Query<ExportQuery>,
 ) -> Answer<Export> {
-    let person = Box::pin(customer_person(&app, site, parse_session_id(&path.session)?)).await?;
+    let person = Box::pin(customer_person(&app, reader, parse_session_id(&path.session)?)).await?;
     json(&app, &person, &query).await
 }
 
 async fn visitor(
     app: Data<App>,
-    Tenant(site): Tenant,
+    AsReader(reader): AsReader,
     path: Path<VisitorPath>,
     query: Query<ExportQuery>,
 ) -> Answer<Export> {
-    let view = view_of(&app, site, &path.visitor).await?;
+    let view = view_of(&app, reader, &path.visitor).await?;
     let person = Box::pin(visitor_person(&app, &view)).await?;
     json(&app, &person, &query).await
 }
 
 async fn customer_zip(
     app: Data<App>,
-    Tenant(site): Tenant,
+    AsReader(reader): AsReader,
     path: Path<SessionPath>,
     additions: Query<Additions>,
 ) -> Result<HttpResponse, Problem> {
-    let person = Box::pin(customer_person(&app, site, parse_session_id(&path.session)?)).await?;
+    let person = Box::pin(customer_person(&app, reader, parse_session_id(&path.session)?)).await?;
     Box::pin(zip::respond(app, person, *additions)).await
 }
 
 async fn visitor_zip(
     app: Data<App>,
-    Tenant(site): Tenant,
+    AsReader(reader): AsReader,
     path: Path<VisitorPath>,
     additions: Query<Additions>,
 ) -> Result<HttpResponse, Problem> {
-    let view = view_of(&app, site, &path.visitor).await?;
+    let view = view_of(&app, reader, &path.visitor).await?;
     let person = Box::pin(visitor_person(&app, &view)).await?;
     Box::pin(zip::respond(app, person, *additions)).await
 }

@@ -16,7 +16,7 @@ use node_sockets::calls::sessions::{Conversation, read_session};
 use node_sockets::calls::shards::read_history;
 use node_sockets::site::desk::ChannelName;
 use proto::codec::encode_bare;
-use proto::ids::{SessionId, SiteId};
+use proto::ids::SessionId;
 use proto::log::command::{Event, EventBody};
 use proto::model::attachment::Attachment;
 use proto::peer::Page;
@@ -118,7 +118,7 @@ pub(super) async fn read_page(
     let Cursor { mut number, mut after } = start;
     while number < end && !content.is_full() {
         let rest = match earlier.get(number - listed.start).map_or(Some(&main), Option::as_ref) {
-            Some((session, reader)) => Box::pin(content.add_session(app, person.site, session, reader, after)).await?,
+            Some((session, reader)) => Box::pin(content.add_session(app, person, session, reader, after)).await?,
             None => None,
         };
         after = rest.unwrap_or(0);
@@ -146,7 +146,7 @@ async fn read_details<'a>(
     person: &'a Person,
     session: SessionId,
 ) -> Result<(Conversation, Reader<'a>), Problem> {
-    let session = read_session(app, session).await?.shown;
+    let session = read_session(app, person.reader, session).await?.shown;
     let is_email = session.channel == ChannelName::Email;
     let state = if is_email { email_state(app, person.site, session.session).await? } else { None };
     let reader = Reader::new(person, &session, state);
@@ -174,7 +174,7 @@ impl Content {
     async fn add_session(
         &mut self,
         app: &Data<App>,
-        site: SiteId,
+        person: &Person,
         session: &Conversation,
         reader: &Reader<'_>,
         mut after: u64,
@@ -184,18 +184,18 @@ impl Content {
             // Any earlier or later event can decide who an email was for.
             let mut scanned = Some(0);
             while let Some(seq) = scanned {
-                let events = read_history(app, site, session.session, Page::After(seq)).await?;
+                let events = read_history(app, person.reader, session.session, Page::After(seq)).await?;
                 disclosure.add(&events, |address| reader.has_address(address));
                 scanned = events.last().map(|event| event.seq).filter(|seq| *seq < session.head);
             }
         }
         while !self.is_full() {
-            let mut events = read_history(app, site, session.session, Page::After(after)).await?;
+            let mut events = read_history(app, person.reader, session.session, Page::After(after)).await?;
             // The scan may have missed the headers of an email that has arrived since.
             events.retain(|event| event.seq <= session.head);
             self.events_read += events.len();
             self.bytes_read += encode_bare(&events).len();
-            Box::pin(self.add_events(app, site, session, reader, &disclosure, &events)).await?;
+            Box::pin(self.add_events(app, person, session, reader, &disclosure, &events)).await?;
             match events.last() {
                 Some(last) if last.seq < session.head => after = last.seq,
                 _ => return Ok(None),
@@ -207,14 +207,14 @@ impl Content {
     async fn add_events(
         &mut self,
         app: &Data<App>,
-        site: SiteId,
+        person: &Person,
         session: &Conversation,
         reader: &Reader<'_>,
         disclosure: &Disclosure,
         events: &[Event],
     ) -> Result<(), Problem> {
         let additions = reader.limit(self.additions);
-        let mut emails = emails_among(app, site, session.session, events, false).await?.into_iter().peekable();
+        let mut emails = emails_among(app, person.reader, session.session, events, false).await?.into_iter().peekable();
         for event in events {
             let privacy = disclosure.privacy(event);
             let headers = if let EventBody::Headers(email) = &event.body { Some(email.of) } else { None };

@@ -9,7 +9,8 @@ use proto::client::limits::QUEUE_LIMIT_DEFAULT;
 use proto::client::{Queue, Reply, Transfer, TransferTo, Verb, Waiting};
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
 use proto::log::command::{Command, Party, Target};
-use proto::peer::{ShardCall, ShardReply};
+use proto::model::reader::Reader;
+use proto::peer::{ConversationRead, ShardCall, ShardReply};
 use std::sync::Arc;
 
 /// Handles a request that only agents may make.
@@ -23,7 +24,7 @@ pub fn dispatch(socket: &Arc<Socket>, who: Who, id: u64, verb: &Verb<'_>) {
         Verb::Dismiss(request) => Command::DismissMention { agent, session: request.session, seq: request.seq },
         Verb::Queue(request) => {
             let limit = request.limit.unwrap_or(QUEUE_LIMIT_DEFAULT) as u32;
-            return call_desk(socket, id, Target::Desk(site), ShardCall::Queue { site, limit });
+            return queue(socket, id, who.reader(), limit);
         }
         _ => return socket.error(Some(id), forbidden()),
     };
@@ -46,6 +47,17 @@ fn call_desk(socket: &Arc<Socket>, id: u64, target: Target, call: ShardCall) {
         async move {
             match pending.await {
                 ShardReply::Done => Ok(Reply::Ok),
+                other => Err(other),
+            }
+        }
+    });
+}
+
+fn queue(socket: &Arc<Socket>, id: u64, reader: Reader, limit: u32) {
+    forward_to_target(socket, id, Target::Desk(reader.site()), |_, shard| {
+        let pending = socket.hub.read_shard(shard, reader, ConversationRead::Queue { limit });
+        async move {
+            match pending.await {
                 ShardReply::Queue { waiting, total } => {
                     let waiting = waiting.into_iter().map(client_waiting).collect();
                     Ok(Reply::Queue(Queue { waiting, total }))
@@ -76,7 +88,8 @@ pub fn close(
         return call_desk(socket, id, Target::Session(session), ShardCall::Propose(close.command()));
     }
     let hub = socket.hub.clone();
-    let actor = Actor { site, agent: Some(agent), can_manage_all, can_exceed_capacity: false };
+    let actor =
+        Actor { reader: Reader::agent(site, agent), agent: Some(agent), can_manage_all, can_exceed_capacity: false };
     forward_to_target(socket, id, Target::Session(session), move |_, _| async move {
         let node = hub.node().ok_or(ShardReply::Unknown)?;
         conversation_actions::close((&node, &hub), actor, session, seen, reason).await.map(|()| Reply::Ok)
@@ -95,8 +108,12 @@ pub fn transfer(socket: &Arc<Socket>, who: Who, id: u64, request: Transfer) {
     // Without `seen`, the request refers to the conversation that the socket currently knows.
     let seen = seen.unwrap_or_else(|| socket.with(|state| state.known(session)));
     let hub = socket.hub.clone();
-    let actor =
-        Actor { site, agent: Some(agent), can_manage_all: watch::can_watch(&hub, agent), can_exceed_capacity: false };
+    let actor = Actor {
+        reader: Reader::agent(site, agent),
+        agent: Some(agent),
+        can_manage_all: watch::can_watch(&hub, agent),
+        can_exceed_capacity: false,
+    };
     forward_to_target(socket, id, Target::Session(session), move |_, _| async move {
         let node = hub.node().ok_or(ShardReply::Unknown)?;
         conversation_actions::transfer((&node, &hub), actor, session, to, seen).await.map(|()| Reply::Ok)
