@@ -175,8 +175,9 @@ simulate:
 
 # Not in CI: about two hours on two cores, after the builds. Needs root, to inject network, disk and clock faults into isolated nodes.
 .PHONY: test-long
-test-long: build-tests ## run the slow suites: fault-injection tests, more accessibility checks, 1,000 simulated runs, 2,000 weeks, 30 minutes of chaos, an upgrade
+test-long: build-tests ## run the slow suites: fault-injection tests, all hostile texts, more accessibility checks, 1,000 simulated runs, 2,000 weeks, 30 minutes of chaos, an upgrade
 	@$(NEXTEST) --test lab
+	@EVERDESK_LONG=1 $(NEXTEST) --test cluster api::injection::api_fields
 	@cd web && EVERDESK_LONG=1 npx vitest run --config e2e/vitest.config.ts screens.e2e
 	@$(MAKE) simulate SEEDS=1000
 	@$(MAKE) week WEEKS=2000

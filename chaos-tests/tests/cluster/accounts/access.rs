@@ -29,26 +29,26 @@ const OWN_CONVERSATION_ONLY: [&str; 3] =
 const PERSONAL_OR_SHARED: [&str; 4] = ["canned set", "canned remove", "views set", "views remove"];
 
 /// The route that ends every login of its caller.
-const ENDS_OWN_LOGINS: &str = "me log-out-everywhere";
+pub const ENDS_OWN_LOGINS: &str = "me log-out-everywhere";
 /// Routes that end the logins of the agent in the path. They target a spare agent, so that later checks can still
 /// use the main agent's token.
 const ENDS_AGENT: [&str; 5] =
     ["agents suspend", "agents remove", "agents log-out", "agents reset-factors", "agents reset-sign-in"];
 
 /// IDs and names that exist in the first site.
-struct Resources {
-    session: String,
-    visitor: String,
-    agent: AgentId,
+pub struct Resources {
+    pub session: String,
+    pub visitor: String,
+    pub agent: AgentId,
     /// A mock server that receives the node's webhooks, push notifications and LLM requests.
-    receiver: Receiver,
+    pub receiver_url: String,
 }
 
 /// Makes the name of each new agent unique.
 static NAME_COUNTER: AtomicU64 = AtomicU64::new(0);
 
 impl Resources {
-    fn path(&self, route: &Route<Access>) -> String {
+    pub fn path(&self, route: &Route<Access>) -> String {
         let name = if route.path.starts_with("/v1/keys") { "crm-key" } else { "crm" };
         let path = route.path.replace("{session}", &self.session).replace("{agent}", &self.agent.to_string());
         let query = match route.words {
@@ -71,7 +71,7 @@ impl Resources {
     }
 
     /// Returns a body that would change the site if the request were allowed.
-    fn body(&self, route: &Route<Access>) -> Option<Value> {
+    pub fn body(&self, route: &Route<Access>) -> Option<Value> {
         let body = match route.words {
             "conversations send" => json!({ "note": { "text": "by somebody else" } }),
             "conversations mark" => json!({ "priority": "high" }),
@@ -81,7 +81,7 @@ impl Resources {
             "conversations take" => json!({ "conversation": 1 }),
             "conversations read" => json!({ "read": 1 }),
             "conversations typing" => json!({ "on": true }),
-            "me set-push" => crate::requests::push_subscription(&self.receiver.url()),
+            "me set-push" => crate::requests::push_subscription(&self.receiver_url),
             "me set-seat" => json!({ "state": "busy" }),
             "desk dry-run" => json!({}),
             "desk set-rules" => json!({ "sticky_s": 77 }),
@@ -97,7 +97,7 @@ impl Resources {
             "agents set-email" => json!({ "email": "somebody@else.example" }),
             "agents mail-link" => json!({}),
             "keys create" => json!({ "name": format!("k{}", std::process::id()), "scopes": ["desk:read"] }),
-            "webhooks set" => json!({ "url": self.receiver.url() }),
+            "webhooks set" => json!({ "url": self.receiver_url }),
             "plugins set" => json!({ "config": { "by": "somebody else" } }),
             "experiments set" => experiment("by somebody else"),
             "webhooks replay" | "plugins replay" => json!({}),
@@ -115,8 +115,8 @@ impl Resources {
             "bots set" => json!({ "display_name": "by somebody else", "on": false }),
             "bots set-mode" => json!({ "llm_decides": true }),
             "bots test" | "conversations suggest" => json!({ "text": "by somebody else" }),
-            "sources set" => json!({ "url": self.receiver.url(), "prefixes": ["by somebody else"], "on": false }),
-            "actions set" => json!({ "url": self.receiver.url() + "/{{identity.user}}" }),
+            "sources set" => json!({ "url": self.receiver_url, "prefixes": ["by somebody else"], "on": false }),
+            "actions set" => json!({ "url": self.receiver_url.clone() + "/{{identity.user}}" }),
             "actions test" => json!({ "variables": { "identity.user": "somebody" } }),
             "knowledge set" | "knowledge preview" => json!({ "answer": "by somebody else" }),
             "knowledge change" => json!({ "names": ["crm"], "category": "by somebody else" }),
@@ -125,7 +125,7 @@ impl Resources {
             "customers merge" | "conversations merge" => json!({ "into": self.session }),
             "customers link" => json!({ "parent": self.session }),
             "reviews dismiss" => json!({ "ids": ["by somebody else"] }),
-            "connectors set" => json!({ "url": self.receiver.url(), "model": "by somebody else", "key": "other" }),
+            "connectors set" => json!({ "url": self.receiver_url, "model": "by somebody else", "key": "other" }),
             "conversations answer" => json!({ "question_seq": 1, "text": "by somebody else" }),
             "conversations assist" => json!({ "task": "summary" }),
             "filtered release" => json!({}),
@@ -137,9 +137,9 @@ impl Resources {
                 json!({ "customer": { "email": "somebody@else.example" }, "subject": "Hi", "text": "Hi" })
             }
             "mailboxes open" => json!({ "to": "somebody@else.example", "subject": "by somebody else" }),
-            "channels set" => channels::api_account(&self.receiver.url()),
-            "channels authorize" => json!({ "code": "a", "redirect_uri": self.receiver.url(), "code_verifier": "b" }),
-            "channels test" => json!({ "public_url": self.receiver.url() }),
+            "channels set" => channels::api_account(&self.receiver_url),
+            "channels authorize" => json!({ "code": "a", "redirect_uri": self.receiver_url, "code_verifier": "b" }),
+            "channels test" => json!({ "public_url": self.receiver_url }),
             words if words.starts_with("end-to-end") => return end_to_end::sample_body(words),
             words => return content_body(words).or_else(|| sign_in_body(words)),
         };
@@ -246,6 +246,7 @@ struct Callers {
     lacking: BTreeMap<&'static str, String>,
     foreign_owner: String,
     foreign_key: String,
+    _receiver: Receiver,
 }
 
 impl Callers {
@@ -261,13 +262,14 @@ impl Callers {
         }
         let owner = people[&AgentRole::Owner].clone();
         let visitor = http::create_visitor(&addr, SITE).await?;
+        let receiver = Receiver::start("127.0.0.1").await?;
         let resources = Resources {
             session: visitor.session.to_string(),
             visitor: visitor.visitor.to_string(),
             agent: agents[&AgentRole::Agent],
-            receiver: Receiver::start("127.0.0.1").await?,
+            receiver_url: receiver.url(),
         };
-        let url = format!("{}/demo-hook", resources.receiver.url());
+        let url = format!("{}/demo-hook", resources.receiver_url);
         for (method, path, body) in [
             ("PUT", "/v1/teams/t2", json!({ "name": "demo-team" })),
             ("PUT", "/v1/webhooks/crm", json!({ "url": url })),
@@ -310,7 +312,17 @@ impl Callers {
         let (_, foreign_owner) = add_account(&cluster, "shop", "eve", "owner").await?;
         let foreign_key = create_key(&addr, &foreign_owner, "all", &names).await?;
         let visitor = visitor.token;
-        Ok(Callers { cluster, resources, people, visitor, every_scope, lacking, foreign_owner, foreign_key })
+        Ok(Callers {
+            cluster,
+            resources,
+            people,
+            visitor,
+            every_scope,
+            lacking,
+            foreign_owner,
+            foreign_key,
+            _receiver: receiver,
+        })
     }
 
     fn addr(&self) -> &str {
@@ -418,15 +430,21 @@ impl Callers {
             allowed.push(("a key", self.every_scope.as_str()));
         }
         let mut failures = Vec::new();
-        let spare = format!("spare-{}", NAME_COUNTER.fetch_add(1, Ordering::Relaxed));
-        let (spare, spare_token) = add_account(&self.cluster, SITE, &spare, "agent").await?;
-        if route.words == ENDS_OWN_LOGINS {
-            allowed = vec![("somebody else", spare_token.as_str())];
+        // A new account costs two password hashes, so only the routes that end one get it.
+        let mut spare = None;
+        if route.words == ENDS_OWN_LOGINS || ENDS_AGENT.contains(&route.words) {
+            let name = format!("spare-{}", NAME_COUNTER.fetch_add(1, Ordering::Relaxed));
+            spare = Some(add_account(&self.cluster, SITE, &name, "agent").await?);
+        }
+        if let Some((_, token)) = &spare
+            && route.words == ENDS_OWN_LOGINS
+        {
+            allowed = vec![("somebody else", token.as_str())];
         }
         for (caller, token) in allowed {
             let (mut path, mut body) = (self.resources.path(route), self.resources.body(route));
-            if ENDS_AGENT.contains(&route.words) {
-                path = path.replace(&self.resources.agent.to_string(), &spare.to_string());
+            if let Some((agent, _)) = &spare {
+                path = path.replace(&self.resources.agent.to_string(), &agent.to_string());
             }
             if caller == "the lowest role"
                 && min_role == Some(AgentRole::Agent)

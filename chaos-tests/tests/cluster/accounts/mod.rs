@@ -4,6 +4,7 @@ pub mod access;
 mod account_limits;
 mod audit;
 mod base_url;
+mod confidentiality;
 mod handshake;
 pub mod oidc_provider;
 mod operators;

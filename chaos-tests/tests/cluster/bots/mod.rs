@@ -2,7 +2,7 @@
 //! Invariant: every LLM and webhook is a server on loopback that the test or `make llm-test` has started.
 
 mod expanding_files;
-mod mock_llm;
+pub mod mock_llm;
 pub mod shop;
 
 /// Articles with headings, tables and images.

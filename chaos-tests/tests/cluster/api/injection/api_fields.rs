@@ -1,4 +1,5 @@
-//! Tests every text field of the site's API with every hostile text, on one node.
+//! Tests every text field of the site's API with every kind of hostile text, on one node.
+//! Each field gets its own sample of the texts. With `EVERDESK_LONG` set, it gets all of them.
 
 use super::client::{CheckedClient, Request, encoded};
 use super::fields::{Field, Location, contains_text, text_fields, with_text};
@@ -179,18 +180,21 @@ impl Site {
     async fn try_field(&self, field: &Field) -> anyhow::Result<Tally> {
         let (mut tally, mut client) = (Tally::default(), CheckedClient::new(self.addr()));
         let form = form(field).context("the field is not listed in `operations`")?;
-        let mut texts = corpus::texts();
+        let is_open = form == Form::Open || form == Form::Secret && needs_bots(&field.operation);
+        let is_read = is_open && matches!(field.location, Location::Body(_));
+        let (mut texts, remaining) = texts_for(field);
         let is_address = ADDRESSES.contains(&field.name().as_str());
         if is_address {
             texts.extend(corpus::addresses(self.listener.address.port()));
         }
-        match field.location {
-            Location::Body(_) => {}
-            Location::Header(_) => texts.retain(|text| text.len() < 200 && !text.contains(char::is_control)),
-            _ => texts.retain(|text| text.len() < LINE_BYTES_MAX),
-        }
+        let required = texts.len();
+        texts.extend(remaining);
         let mut setup = self.setup(field, &mut client).await?;
-        for text in texts {
+        for (index, text) in texts.into_iter().enumerate() {
+            // A field that has refused its whole sample gets more texts, until it accepts one.
+            if index >= required && (!is_read || tally.accepted > 0) {
+                break;
+            }
             if needs_new_session(field) && tally.accepted > 0 {
                 setup = self.setup(field, &mut client).await?;
             }
@@ -210,8 +214,6 @@ impl Site {
                 Err(error) => tally.failures.push(format!("{error:#}")),
             }
         }
-        let is_open = form == Form::Open || form == Form::Secret && needs_bots(&field.operation);
-        let is_read = is_open && matches!(field.location, Location::Body(_));
         ensure!(
             !is_read || tally.accepted > 0 || !tally.failures.is_empty(),
             "every text was refused: this proved nothing"
@@ -322,6 +324,24 @@ impl Site {
             .await;
         summarize(done, "the API")
     }
+}
+
+/// Returns the texts that a field must be tested with, and the remaining ones that fit into it.
+fn texts_for(field: &Field) -> (Vec<String>, Vec<String>) {
+    let (mut required, mut remaining) = match field.location {
+        _ if std::env::var_os("EVERDESK_LONG").is_some() => (corpus::texts(), Vec::new()),
+        // The paths of a lane get the same names, so that one route finds and removes what another has created.
+        Location::Path(_) => corpus::sample(lane(&field.operation)),
+        _ => corpus::sample(&field.name()),
+    };
+    for texts in [&mut required, &mut remaining] {
+        match field.location {
+            Location::Body(_) => {}
+            Location::Header(_) => texts.retain(|text| text.len() < 200 && !text.contains(char::is_control)),
+            _ => texts.retain(|text| text.len() < LINE_BYTES_MAX),
+        }
+    }
+    (required, remaining)
 }
 
 /// The JSON of a response, or the list of its server-sent events.

@@ -128,17 +128,47 @@ const ADDRESSES: [&str; 22] = [
     "file:///etc/passwd",
 ];
 
-/// Returns the texts that every text field is tested with.
+const KINDS: [&[&str]; 5] = [&PAGES, &PATHS, &HEADERS, &FORMULAS, &DECEPTIVE_TEXTS];
+
+/// A sample has one of this many texts of each kind.
+const STRIDE: usize = 5;
+
+/// Returns all texts.
 pub fn texts() -> Vec<String> {
-    let lists = [&PAGES[..], &PATHS, &HEADERS, &FORMULAS, &DECEPTIVE_TEXTS];
-    let mut all: Vec<String> = lists.into_iter().flatten().map(|&text| text.to_owned()).collect();
-    // The first text exceeds the path limit and most field limits. The second exceeds every limit except the body size.
-    all.push("../".repeat(1_500));
-    all.push("<b>".repeat(8_000));
-    all
+    KINDS.into_iter().flatten().map(|&text| text.to_owned()).chain(long_texts()).collect()
+}
+
+/// The first text exceeds the path limit and most field limits. The second exceeds every limit except the body size.
+fn long_texts() -> [String; 2] {
+    ["../".repeat(1_500), "<b>".repeat(8_000)]
+}
+
+/// Returns a sample with the long texts and at least two texts of each kind, and then the remaining texts. `seed`
+/// selects the sample.
+pub fn sample(seed: &str) -> (Vec<String>, Vec<String>) {
+    let first = seed.bytes().map(usize::from).sum::<usize>() % STRIDE;
+    let mut sampled = Vec::new();
+    let mut remaining = Vec::new();
+    for (index, &text) in KINDS.into_iter().flatten().enumerate() {
+        let list = if index % STRIDE == first { &mut sampled } else { &mut remaining };
+        list.push(text.to_owned());
+    }
+    sampled.extend(long_texts());
+    (sampled, remaining)
 }
 
 /// Returns the additional texts for fields that hold an address.
 pub fn addresses(port: u16) -> Vec<String> {
     ADDRESSES.iter().map(|address| address.replace("PORT", &port.to_string())).collect()
+}
+
+#[test]
+fn every_sample_has_every_kind_and_together_they_have_every_text() {
+    let samples: [_; STRIDE] = ["a", "b", "c", "d", "e"].map(|seed| sample(seed).0);
+    for sampled in &samples {
+        for kind in KINDS {
+            assert!(sampled.iter().filter(|text| kind.contains(&text.as_str())).count() >= 2, "{kind:?}");
+        }
+    }
+    assert!(texts().iter().all(|text| samples.iter().any(|sampled| sampled.contains(text))));
 }

@@ -1,0 +1,193 @@
+//! Declares which routes and socket verbs return conversation data.
+//! Invariant: no request has a marker, so a response can have one only from a stored conversation.
+//!
+//! A name in braces stands for an ID of the fixture. `{own}` is a ticket that the caller may see, and
+//! `{offer}` is the number of the member's pending offer.
+
+/// A route's command name, the path and body of a request, and the words that a member finds in the response: markers,
+/// IDs or counts. `|` separates alternatives.
+pub type RouteProbe = (&'static str, &'static str, &'static str, &'static str);
+
+/// Requests that return conversation data and change nothing.
+pub const READS: &[RouteProbe] = &[
+    ("audit list", "/v1/audit?limit=1000", "", "{chat}"),
+    ("automations preview", "/v1/automation-preview", r#"{"trigger":"rated","actions":[{"note":"a"}]}"#, "{chat}"),
+    ("bots questions", "/v1/bots/crm/questions", "", "zqmessagex zqreviewx"),
+    ("canned fill", "/v1/conversations/{chat}/canned/hello", "", "zqnamex"),
+    ("channels list", "/v1/channel-accounts", "", "{customer}"),
+    ("conversations assist", "/v1/conversations/{waiting}/assist", r#"{"task":"summary"}"#, "zqassistx"),
+    ("conversations customer", "/v1/conversations/{ticket}/customer", "", "zqsenderx zqaddressx {side}"),
+    ("conversations emails", "/v1/conversations/{ticket}/emails", "", "zqsubjectx zqccx"),
+    ("conversations emails", "/v1/conversations/{side}/emails", "", "zqsidesubjectx zqcarrierx"),
+    ("conversations export", "/v1/export/sessions?sessions={chat},{side}", "", "zqmessagex zqsidex"),
+    ("conversations history", "/v1/conversations/{chat}/events", "", "zqmessagex zqnotex zqratingx zqreasonx"),
+    ("conversations history", "/v1/conversations/{side}/events", "", "zqsidex"),
+    ("conversations list", "/v1/conversations", "", "{chat} {ticket} {side}"),
+    ("conversations pane", "/v1/conversations/{ticket}/pane", "", "zqemailx zqticketnotex zqmemonamex {side}"),
+    ("conversations show", "/v1/conversations/{chat}", "", "zqformx zqfieldx zqattributex zqlabelx"),
+    ("conversations suggest", "/v1/conversations/{waiting}/suggestions", "{}", r#""entry":"crm""#),
+    ("conversations transcript", "/v1/conversations/{chat}/transcript?notes=true", "", "zqreplyx zqnotex"),
+    ("customers export", "/v1/customers/{ticket}/export?notes=true", "", "zqemailx zqticketnotex"),
+    ("customers export-zip", "/v1/customers/{chat}/export/zip", "", "zqfilenamex zqbytesx"),
+    ("customers list", "/v1/customers", "", "zqnamex {customer}"),
+    ("customers list", "/v1/customers?q=mia", "", "zqnamex"),
+    ("customers preview-erasure", "/v1/customers/{customer}/erasure", "", "{ticket} {side}"),
+    ("customers profile", "/v1/customers/{chat}/profile", "", "zqnamex zqattributex"),
+    ("customers show", "/v1/customers/{customer}", "", "zqsenderx"),
+    ("customers timeline", "/v1/customers/{customer}/timeline", "", "{ticket} {side}"),
+    ("desk queue", "/v1/queue", "", "{ticket} {waiting}"),
+    ("desk show", "/v1/desk", "", r#""queued":3"#),
+    ("events list", "/v1/events?limit=200", "", "zqmessagex zqemailx zqnotex zqsidex"),
+    ("experiments report", "/v1/experiments/crm/report", "", r#""visitors":1"#),
+    ("filtered list", "/v1/filtered-emails", "", "zqfilteredx"),
+    ("inbox counts", "/v1/inbox/counts", "", r#""waiting":3"#),
+    ("inbox lines", "/v1/inbox/lines?sessions={chat},{ticket}", "", "zqreplyx zqemailx"),
+    ("inbox list", "/v1/inbox", "", "zqemailx zqwaitingx"),
+    ("inbox list", "/v1/inbox?state=closed", "", "zqratingx"),
+    ("mail queue", "/v1/mail/queue", "", "{chat}"),
+    ("me seat", "/v1/me/seat", "", "{chat} {side}"),
+    ("plugins dead", "/v1/plugins/brief/dead", "", "{chat}"),
+    ("plugins show", "/v1/plugins/crm", "", "{chat}"),
+    ("reports bots", "/v1/reports/bots", "", r#""handed_off":1"#),
+    ("reports conversations", "/v1/reports/conversations", "", "zqratingx {ticket}"),
+    ("reports drilldown", "/v1/reports/drilldown", "", "zqemailx {chat}"),
+    ("reports export", "/v1/reports/export?group_by=label", "", "zqlabelx"),
+    ("reports summary", "/v1/reports/summary?group_by=label", "", "zqlabelx"),
+    ("reviews list", "/v1/reviews", "", "zqreviewx zqanswerx"),
+    ("search", "/v1/search?q=parcel", "", "zqmessagex zqemailx"),
+    ("tickets list", "/v1/tickets", "", "zqsubjectx"),
+    ("tickets list", "/v1/tickets?sessions={ticket}", "", "zqsubjectx"),
+    ("visitors export", "/v1/visitors/{visitor}/export", "", "zqmessagex zqratingx"),
+    ("visitors export-zip", "/v1/visitors/{visitor}/export/zip", "", "zqbytesx"),
+    ("visitors online", "/v1/visitors/online", "", "zqpagex zqtitlex"),
+    ("visitors online", "/v1/visitors/online?sessions={waiting}", "", "zqpagex"),
+    ("webhooks dead", "/v1/webhooks/brief/dead", "", "{chat}"),
+    ("webhooks deliveries", "/v1/webhooks/crm/deliveries", "", "{chat}"),
+    ("webhooks show", "/v1/webhooks/crm", "", "{chat}"),
+];
+
+/// The paths that serve files, and the words that a member finds in them. They accept a token instead of a signature.
+pub const FILES: &[(&str, &str)] = &[
+    ("/v1/files/{chat}/{file}", "zqbytesx"),
+    ("/v1/files/{ticket}/{memo}", "zqmemox"),
+    ("/v1/images/{chat}/{image}", "IHDR"),
+];
+
+/// Requests that return conversation data and change something. The member sends them in this order.
+pub const WRITES: &[RouteProbe] = &[
+    ("channels set", "/v1/channel-accounts/crm", r#"{"display_name":"Support"}"#, "{customer}"),
+    ("mail receive", "/v1/mail/inbound/mime", REPLY, "{ticket}"),
+    ("mailboxes open", "/v1/mailboxes/crm/sessions", FORWARD, r#""session":"#),
+    ("conversations mark", "/v1/conversations/{ticket}/ticket", r#"{"priority":"high"}"#, "zqsubjectx"),
+    ("conversations set-attributes", "/v1/conversations/{chat}/attributes", r#"{"visitor":{"crm":"a"}}"#, "zqfieldx"),
+    ("conversations take", "/v1/conversations/{ticket}/take", r#"{"conversation":1}"#, "zqsubjectx"),
+    ("conversations transfer", "/v1/conversations/{ticket}/transfer", "{}", "zqsubjectx"),
+    ("me set-seat", "/v1/me/seat", r#"{"state":"online"}"#, "{side}"),
+    ("conversations accept", "/v1/conversations/{waiting}/accept", r#"{"offer":{offer}}"#, "zqformx"),
+    ("conversations decline", "/v1/conversations/{waiting}/decline", r#"{"offer":1}"#, "zqformx"),
+    ("conversations close", "/v1/conversations/{waiting}/close", "{}", "zqformx"),
+    ("conversations merge", "/v1/conversations/{own}/ticket/merge", r#"{"into":"{ticket}"}"#, "{ticket}"),
+    ("conversations change-customer", "/v1/conversations/{ticket}/ticket/customer", ADDRESS, "zqsubjectx"),
+    ("customers add", "/v1/customers", r#"{"session":"{chat}","phone":"123"}"#, "zqnamex"),
+    ("customers set", "/v1/customers/{chat}", r#"{"phone":"456"}"#, "zqnamex"),
+    ("customers link", "/v1/customers/{waiting}/parent", r#"{"parent":"{chat}"}"#, "zqnamex"),
+    ("customers unlink", "/v1/customers/{waiting}/parent", "", "{waiting}"),
+    ("customers merge", "/v1/customers/{own}/merge", r#"{"into":"{chat}"}"#, "zqnamex"),
+    ("conversations block", "/v1/conversations/{chat}/block", "{}", "zqformx"),
+    ("conversations unblock", "/v1/conversations/{chat}/block", "", "zqformx"),
+    ("customers block", "/v1/customers/{chat}/block", "{}", "zqnamex"),
+    ("customers unblock", "/v1/customers/{chat}/block", "", "zqnamex"),
+    // An erasure that continues after the response names the session instead of the visitor.
+    ("visitors erase", "/v1/visitors/{visitor}", "", "{visitor}|{chat}"),
+    (
+        "visitors erase-many",
+        "/v1/visitors/erase",
+        r#"{"visitors":["{bot_visitor}"]}"#,
+        r#""unknown":[] {bot_visitor}|{bot}"#,
+    ),
+    ("customers erase", "/v1/customers/{waiting}", "", "{waiting_visitor}|{waiting}"),
+];
+
+const ADDRESS: &str = r#"{"address":"ada@example.org"}"#;
+const FORWARD: &str = r#"{"to":"ada@example.org","subject":"Fwd","forward_of":"{ticket}"}"#;
+const REPLY: &str = "From: noa@example.org\r\nTo: support@shop.example\r\nSubject: Re: parcel\r\n\
+    Message-ID: <4@example.org>\r\nIn-Reply-To: <1@example.org>\r\n\r\nAny news?\r\n";
+
+/// The routes that return no conversation data, as a resource and its verbs. Some of them return the sequence number
+/// of what the request has written, or the ID of the session that it has created.
+pub const WITHOUT_DATA: &[(&str, &str)] = &[
+    ("actions", "list remove set test"),
+    ("agents", "add emails link list log-out mail-link profile remove"),
+    ("agents", "reset-factors reset-sign-in set-email set-picture"),
+    ("agents", "set-profile set-role suspend"),
+    ("appearance", "pages set set-logo show"),
+    ("assist", "status"),
+    ("attributes", "list remove set"),
+    ("automations", "list remove set"),
+    ("blocklist", "list remove set"),
+    ("bots", "evaluate list remove remove-model set set-mode set-model test"),
+    ("canned", "list remove set"),
+    ("channels", "authorize names publish-menu remove test"),
+    ("connectors", "list remove set test"),
+    ("conversations", "answer email fill-template invite mail-transcript"),
+    ("conversations", "move-email read resend send send-template"),
+    ("conversations", "take-over typing upload"),
+    ("customers", "import"),
+    ("desk", "dry-run facts rules set-rules"),
+    ("end-to-end", "add-device add-key approve remove-device reset set show"),
+    ("experiments", "list remove set"),
+    ("filtered", "disallow release"),
+    ("identity-keys", "remove set"),
+    ("imports", "add list"),
+    ("keys", "create list revoke"),
+    ("knowledge", "change get image import list preview remove set upload-image"),
+    ("labels", "list remove set"),
+    ("macros", "email list remove run set"),
+    ("mail", "forget retry set show test"),
+    ("mailboxes", "list"),
+    ("me", "add-passkey confirm dismiss email link-sso log-out"),
+    ("me", "log-out-everywhere logins profile push remove-push"),
+    ("me", "remove-sign-in renew-recovery-codes set-email set-password"),
+    ("me", "set-picture set-profile set-push set-totp show sign-in start-sso"),
+    ("plugins", "forget list remove replay set upload"),
+    ("reviews", "dismiss"),
+    ("seats", "end-out-of-office set start-out-of-office"),
+    ("settings", "set show"),
+    ("sign-in", "set show"),
+    ("sla", "set show"),
+    ("sources", "list remove set"),
+    ("storage", "show"),
+    ("teams", "remove set"),
+    ("tickets", "create"),
+    ("triggers", "list remove set"),
+    ("views", "list remove set"),
+    ("visitors", "log-out"),
+    ("webhooks", "forget list remove replay rotate set test"),
+    ("wechat-files", "list set"),
+    ("whatsapp", "list open templates"),
+];
+
+/// A socket verb, its body, and the words that a member finds in the response or in the following pushes. A verb
+/// without words returns no conversation data.
+pub const VERBS: &[(&str, &str, &str)] = &[
+    ("hello", r#"{"token":"{token}","device":"d","resume":[{"session":"{side}","seq":0}]}"#, "zqsidex"),
+    ("about", r#"{"session":"{waiting}","facts":{"page":"a"}}"#, ""),
+    ("accept", r#"{"session":"{waiting}","offer":1}"#, ""),
+    ("close", r#"{"session":"{ticket}"}"#, ""),
+    ("cursor", r#"{"session":"{side}","received":1}"#, r#""received":"#),
+    ("decline", r#"{"session":"{waiting}","offer":1}"#, ""),
+    ("dismiss", r#"{"session":"{chat}","seq":1}"#, ""),
+    ("handoff", r#"{"session":"{bot}"}"#, ""),
+    ("history", r#"{"session":"{chat}"}"#, "zqmessagex zqnotex"),
+    ("inbox", r#"{"lists":[{"states":["open","waiting"]}]}"#, "zqlivex"),
+    ("ping", r#"{"heads":[{"session":"{side}","seq":0}]}"#, "{side}"),
+    ("queue", "{}", "{waiting}"),
+    ("seat", r#"{"state":"away"}"#, "{chat}"),
+    ("send", r#"{"session":"{ticket}","cid":"c","note":{"text":"a"}}"#, ""),
+    ("take", r#"{"session":"{ticket}","conversation":1}"#, ""),
+    ("transfer", r#"{"session":"{side}"}"#, ""),
+    ("trigger", r#"{"session":"{waiting}","trigger":"crm"}"#, ""),
+    ("typing", r#"{"session":"{waiting}"}"#, ""),
+    ("visit", r#"{"session":"{waiting}","trail":[{"url":"https://shop.example/","at":1}]}"#, ""),
+    ("watch", r#"{"session":"{waiting}","seq":0}"#, "zqlivex"),
+];
