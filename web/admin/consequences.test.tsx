@@ -10,11 +10,13 @@ import { PersonSheet } from './people/person-sheet.tsx'
 import { TeamSheet } from './people/team-sheet.tsx'
 import { Canned } from './replies/canned.tsx'
 import { HoursSheet } from './routing/hours-sheet.tsx'
+import { facts } from './testing/fake-facts.ts'
 import { loadAdminTranslator } from './words.ts'
 
 const resources: Record<string, unknown> = {
   agents: { agents: [] },
   'agents?include_removed=true': { agents: [{ agent: 'a2', name: 'ada', role: 'admin' }] },
+  facts: { facts },
   desk: { teams: [], seats: [], rules: {} },
   rules: { routes: [{ team: 't2' }, { team: 't1' }] },
   automations: { automations: [{ name: 'Refunds', actions: [{ say: 'Hi' }, { transfer: { team: 't1' } }] }] },

@@ -24,7 +24,7 @@ const PAGES: Record<string, readonly string[]> = {
   ],
   teams: ['GET /v1/desk', 'PUT /v1/teams/{team}', 'DELETE /v1/teams/{team}'],
   'sign-in': ['GET /v1/sign-in', 'PUT /v1/sign-in'],
-  routing: ['GET /v1/rules', 'PUT /v1/rules', 'POST /v1/rules/dry-run'],
+  routing: ['GET /v1/rules', 'PUT /v1/rules', 'POST /v1/rules/dry-run', 'GET /v1/facts'],
   hours: ['GET /v1/rules', 'PUT /v1/rules'],
   sla: ['GET /v1/sla', 'PUT /v1/sla'],
   bots: [

@@ -220,7 +220,7 @@ test('a trigger is saved from an example', async () => {
   await admin.getByRole('button', { name: 'Checkout help' }).click()
   await saveDialog(admin)
   expect(await site.api('GET', 'triggers')).toMatchObject({
-    triggers: [{ name: 'Checkout help', when: { page: ['*/checkout*'], page_s: 60 } }],
+    triggers: [{ name: 'Checkout help', when: [{ matches: ['*/checkout*'] }, { at_least: 60 }, { fact: 'online' }] }],
   })
 })
 

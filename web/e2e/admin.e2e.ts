@@ -168,7 +168,9 @@ test('triggers, macros, labels and attributes can be created', async () => {
   await button('New trigger').click()
   await dialog().getByLabel('Name', { exact: true }).fill('Shoes')
   await dialog().getByLabel('Message').fill('Which size?')
-  await dialog().getByLabel('Page URLs').fill('*/shoes')
+  await button('Add condition').click()
+  await dialog().getByLabel('Operator').selectOption('matches')
+  await dialog().getByLabel('Value', { exact: true }).fill('*/shoes')
   await button('Save').click()
   await waitForSave()
   await open('Replies and macros', 'Macros')
@@ -189,7 +191,7 @@ test('triggers, macros, labels and attributes can be created', async () => {
   await waitForSave()
   await expect
     .poll(async () => (await get('triggers')).triggers)
-    .toMatchObject([{ name: 'Shoes', when: { page: ['*/shoes'] } }])
+    .toMatchObject([{ name: 'Shoes', when: [{ fact: 'page', matches: ['*/shoes'] }] }])
   await expect
     .poll(async () => (await get('macros')).macros)
     .toEqual([{ name: 'solved', actions: [{ say: 'Goodbye!' }] }])

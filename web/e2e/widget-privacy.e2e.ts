@@ -13,7 +13,7 @@ let identityKey: Buffer
 beforeAll(async () => {
   await site.start()
   await site.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
-  await site.api('PUT', 'triggers/welcome', { text: 'Can we help?', when: { page: ['*/welcome'] } })
+  await site.api('PUT', 'triggers/welcome', { text: 'Can we help?', when: [{ fact: 'page', matches: ['*/welcome'] }] })
   site.addShopPage('/welcome')
   identityKey = Buffer.from((await site.api<{ secret: string }>('PUT', 'identity-keys/page')).secret, 'base64url')
   agent = new TestAgent([site.base], site.token)

@@ -21,7 +21,7 @@ beforeAll(async () => {
   const body = `<!doctype html><title>Shop</title><script async src="${site.base}widget.js" data-site="demo"></script>`
   shop.pages = { '/': { body }, '/offers': { body } }
   // Create the trigger before the first visit, because the node then caches the site's triggers for a few seconds.
-  await site.api('PUT', 'triggers/offers', { text: 'Can we help?', when: { page: ['*/offers'] } })
+  await site.api('PUT', 'triggers/offers', { text: 'Can we help?', when: [{ fact: 'page', matches: ['*/offers'] }] })
 })
 afterEach(() => Promise.all(site.browser.contexts().map(context => context.close())))
 afterAll(async () => {

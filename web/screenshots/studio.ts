@@ -16,6 +16,8 @@ import { adminSystemsZhCN } from '../ui/words/admin-systems-zh-CN.ts'
 import { adminZhCN } from '../ui/words/admin-zh-CN.ts'
 import { clusterEn } from '../ui/words/cluster-en.ts'
 import { clusterZhCN } from '../ui/words/cluster-zh-CN.ts'
+import { conditionsEn } from '../ui/words/conditions-en.ts'
+import { conditionsZhCN } from '../ui/words/conditions-zh-CN.ts'
 import { consoleEn } from '../ui/words/console-en.ts'
 import { consoleZhCN } from '../ui/words/console-zh-CN.ts'
 import { dialogsEn } from '../ui/words/dialogs-en.ts'
@@ -37,6 +39,7 @@ const AFTERNOON_TIME_ZONE = `Etc/GMT${SIGNED.format(new Date().getUTCHours() - 1
 const WORDS = {
   en: {
     ...clusterEn,
+    ...conditionsEn,
     ...en,
     ...consoleEn,
     ...dialogsEn,
@@ -48,6 +51,7 @@ const WORDS = {
   },
   'zh-CN': {
     ...clusterZhCN,
+    ...conditionsZhCN,
     ...zhCN,
     ...consoleZhCN,
     ...dialogsZhCN,

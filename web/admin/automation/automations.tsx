@@ -1,12 +1,13 @@
 import { useState } from 'preact/hooks'
+import { hasConditionWarnings } from '../../ui/conditions/warnings.ts'
+import { describeClause } from '../../ui/conditions/wording.ts'
+import { useEditorWords } from '../../ui/conditions/words.ts'
 import { EditableList } from '../components/editable-list.tsx'
 import { ErrorMessage } from '../components/feedback.tsx'
 import { RowSwitch } from '../components/form.tsx'
 import { SectionTitle } from '../components/section.tsx'
 import { stepWarnings } from '../replies/step-warnings.ts'
 import { describeAction } from '../replies/steps.tsx'
-import { conditionWarnings } from '../routing/condition-warnings.ts'
-import { describeCondition } from '../routing/conditions.tsx'
 import { useConditionWords } from '../routing/words.ts'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { draftOf, examples, pathOf, type Rule } from './rule.ts'
@@ -95,19 +96,20 @@ function formatPeriod(seconds: number, locale: string): string {
 function Summary({ rule, context, isSaved }: { rule: Rule; context: RuleContext; isSaved?: boolean }) {
   const t = useRuleWords()
   const tCondition = useConditionWords()
+  const tEditor = useEditorWords()
   const draft = draftOf(rule)
   const warnings = [
-    ...conditionWarnings(draft.rows, context.facts, tCondition),
     ...draft.steps.map(step => stepWarnings(step, context, tCondition)),
     ruleWarnings(draft, context, t),
   ].flat()
+  const hasWarnings = warnings.length > 0 || hasConditionWarnings(draft.when, context.facts, tEditor)
   const period = rule.after_s ? ` (${formatPeriod(rule.after_s, t.locale)})` : ''
-  const conditions = draft.rows.map(row => describeCondition(row, context.facts, tCondition))
+  const conditions = draft.when.map(clause => describeClause(clause, context.facts, tEditor))
   const actions = rule.actions.map(action => describeAction(action, tCondition, context.targets))
   return (
     <>
       <b dir="auto">{rule.name}</b>{' '}
-      {isSaved && warnings.length > 0 && <span class="tag warn">{tCondition('condition.has_warnings')}</span>}
+      {isSaved && hasWarnings && <span class="tag warn">{tCondition('condition.has_warnings')}</span>}
       <span class="truncate" dir="auto">
         {[t(`automation.${rule.trigger}`) + period, ...conditions, ...actions].join(' · ')}
       </span>

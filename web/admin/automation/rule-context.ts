@@ -1,15 +1,12 @@
 // Loads what the rule form offers, and what it checks a rule against.
 import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
+import type { Fact, Facts } from '../../ui/conditions/facts.ts'
 import { ACCOUNTS_PATH, type Account, type Accounts, titleOf } from '../channels/platforms.ts'
-import { PRIORITIES } from '../replies/step.ts'
 import type { StepContext } from '../replies/step-warnings.ts'
 import { useTransferTargets } from '../replies/transfer-targets.ts'
-import { type Fact, type Facts, useVisitorFacts } from '../routing/facts.ts'
+import { useFacts } from '../routing/facts.ts'
 import { ADMINS } from '../sections.ts'
 import { useResource, useSite } from '../site/use-site.ts'
-import { HOURS_FACT } from './conditions.ts'
-import { STATES } from './rule.ts'
-import { useRuleWords } from './words.ts'
 
 const RATINGS = ['1', '2', '3', '4', '5']
 
@@ -25,32 +22,20 @@ export interface RuleContext extends StepContext {
 }
 
 export function useRuleContext(): RuleContext {
-  const t = useRuleWords()
   const isAdmin = ADMINS.includes(useSite().role)
   const targets = useTransferTargets()
   const accounts = useResource<Accounts>(isAdmin ? ACCOUNTS_PATH : null).value?.accounts
   const publicNames = usePublicAccountNames(!isAdmin)
   const labels = useResource<SiteResponse<'Labels'>>('labels').value?.labels
-  const own = {
-    text: {},
-    subject: {},
+  const facts = useFacts('automations', {
     mailbox: {
       values: accounts ? new Map(accounts.map(account => [account.name, accountName(account)])) : publicNames,
       isPartial: !isAdmin,
     },
-    state: { values: new Map(STATES.map(state => [state, t(`automation.state_${state}`)])) },
     team: { values: targets.teams },
     label: { suggestions: labels?.map(({ label }) => label) },
-    priority: { values: new Map(PRIORITIES.map(priority => [priority, t(`macro.priority_${priority}`)])) },
     rating: { values: new Map(RATINGS.map(rating => [rating, rating])) },
-  }
-  const facts = new Map<string, Fact>()
-  for (const name of Object.keys(own) as (keyof typeof own)[])
-    facts.set(name, { ...own[name], name: t(`automation.fact_${name}`), ignoresCase: true })
-  const hours = new Map((['open', 'closed'] as const).map(value => [value, t(`automation.hours_${value}`)]))
-  facts.set(HOURS_FACT, { name: t('automation.fact_hours'), values: hours, isSingleChoice: true })
-  for (const [name, fact] of useVisitorFacts())
-    if (!facts.has(name)) facts.set(name, { ...fact, ignoresCase: name !== 'page' })
+  })
   const desk = useResource<SiteResponse<'DeskView'>>('desk').value
   const hasHours = desk ? Boolean(desk.rules.hours) : undefined
   const outOfOffice = desk?.seats.filter(seat => seat.out_of_office).map(({ agent }) => agent) ?? []

@@ -1,15 +1,14 @@
 import { useState } from 'preact/hooks'
+import { ConditionsEditor } from '../../ui/conditions/editor.tsx'
 import { isSameName } from '../../ui/find-text.ts'
+import { Warnings } from '../../ui/warning.tsx'
 import { SelectField, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
-import { Warnings } from '../components/warning.tsx'
 import { KINDS } from '../replies/step.ts'
 import { StepsEditor } from '../replies/steps.tsx'
-import { ConditionsEditor } from '../routing/conditions.tsx'
 import { useSite } from '../site/use-site.ts'
 import { DurationField } from '../sla/duration-field.tsx'
 import '../sla/sla.css'
-import { RULE_OPERATORS } from './conditions.ts'
 import { Preview } from './preview.tsx'
 import { bodyOf, type Draft, draftOf, isSilence, isTimed, pathOf, type Rule, TRIGGERS } from './rule.ts'
 import type { RuleContext } from './rule-context.ts'
@@ -68,11 +67,10 @@ export function RuleSheet({ rule, isNew, others, context, onClose }: Props) {
         />
       )}
       <ConditionsEditor
-        rows={draft.rows}
+        clauses={draft.when}
         hint={t('automation.conditions_hint')}
         facts={context.facts}
-        operators={RULE_OPERATORS}
-        onChange={rows => change({ rows })}
+        onChange={when => change({ when })}
       />
       <StepsEditor
         kinds={KINDS}

@@ -22,6 +22,20 @@ it.each<[Partial<Rule>, string[]]>([
   [{ trigger: 'visitor_started', when: [{ fact: 'label', is: ['vip'] }] }, []],
   [{ trigger: 'visitor_message', when: [{ fact: 'label', is: ['vip'] }] }, []],
   [{ trigger: 'labeled', when: [{ fact: 'text', contains: 'refund' }] }, ['no_text']],
+  [
+    {
+      trigger: 'labeled',
+      when: [
+        {
+          any: [
+            { fact: 'text', contains: 'refund' },
+            { fact: 'label', is: ['refund'] },
+          ],
+        },
+      ],
+    },
+    [],
+  ],
   [{ trigger: 'visitor_silent', when: [{ fact: 'state', is: ['closed'] }] }, ['no_state']],
   [{ trigger: 'visitor_silent', when: [{ fact: 'state', is: ['closed', 'open'] }] }, []],
   [{ trigger: 'resolved', when: [{ fact: 'state', is: ['open'] }] }, ['no_state']],

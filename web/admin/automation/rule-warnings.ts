@@ -1,8 +1,9 @@
 // Finds rules whose trigger, conditions and steps cannot work together, or not with the site's settings.
+
+import { rowsOf } from '../../ui/conditions/rows.ts'
+import { accepts } from '../../ui/conditions/warnings.ts'
 import { mailboxesWithoutAutoReplies, titleOf } from '../channels/platforms.ts'
 import { isFinal } from '../replies/step.ts'
-import { accepts } from '../routing/condition-warnings.ts'
-import { HOURS_FACT } from './conditions.ts'
 import { type Draft, isTimed, mayAnswerFirst, STATES, type Trigger } from './rule.ts'
 import type { RuleContext } from './rule-context.ts'
 import type { RuleTranslator } from './words.ts'
@@ -10,13 +11,15 @@ import type { RuleTranslator } from './words.ts'
 const WITHOUT_TEXT: readonly Trigger[] = ['agent_opened', 'labeled', 'resolved']
 
 export function ruleWarnings(draft: Draft, context: RuleContext, t: RuleTranslator): string[] {
-  const { trigger, rows, steps } = draft
+  const { trigger, steps } = draft
+  const clauses = draft.when.map(rowsOf)
   const allows = (fact: string, value: string) =>
-    rows.every(row => row.fact !== fact || accepts(row, value, context.facts.get(fact)))
+    clauses.every(rows => rows.some(row => row.fact !== fact || accepts(row, value)))
   const warnings: string[] = []
   if (trigger === 'sla_breached' && context.sla && !hasTarget(context.sla)) warnings.push(t('automation.no_sla'))
-  if (WITHOUT_TEXT.includes(trigger) && rows.some(({ fact }) => fact === 'text')) warnings.push(t('automation.no_text'))
-  if (context.hasHours === false && rows.some(({ fact }) => fact === HOURS_FACT))
+  if (WITHOUT_TEXT.includes(trigger) && clauses.some(rows => rows.every(({ fact }) => fact === 'text')))
+    warnings.push(t('automation.no_text'))
+  if (context.hasHours === false && clauses.flat().some(({ operator }) => operator === 'open'))
     warnings.push(t('automation.no_hours'))
   if (steps.some(({ kind, text }) => kind === 'transfer' && context.outOfOffice.includes(text)))
     warnings.push(t('automation.out_of_office'))

@@ -1,8 +1,7 @@
 // Converts automation rules between the API and the form, and defines the examples.
 import type { SiteSchema } from '../../api/schemas.ts'
+import { type Clause, clauseOf, conditionOf } from '../../ui/conditions/rows.ts'
 import { actionOf, type Step, stepOf } from '../replies/step.ts'
-import type { ConditionRow } from '../routing/rules.ts'
-import { ruleConditionOf, ruleRowOf } from './conditions.ts'
 import type { RuleTranslator } from './words.ts'
 
 export type Rule = SiteSchema<'AutomationView'>
@@ -35,7 +34,7 @@ export interface Draft {
   trigger: Trigger
   seconds: number | null
   includesExisting: boolean
-  rows: readonly ConditionRow[]
+  when: readonly Clause[]
   steps: readonly Step[]
 }
 
@@ -46,7 +45,7 @@ export const draftOf = (rule: Rule | null): Draft => ({
   trigger: rule?.trigger ?? 'visitor_message',
   seconds: rule?.after_s ?? DAY,
   includesExisting: rule?.include_existing ?? false,
-  rows: rule?.when?.map(ruleRowOf) ?? [],
+  when: rule?.when?.map(clauseOf) ?? [],
   steps: rule?.actions.map(stepOf) ?? [{ kind: 'label', text: '' }],
 })
 
@@ -63,7 +62,7 @@ export const bodyOf = (draft: Draft) => ({
   trigger: draft.trigger,
   after_s: isSilence(draft.trigger) ? draft.seconds : null,
   include_existing: isTimed(draft.trigger) && draft.includesExisting,
-  when: draft.rows.map(ruleConditionOf),
+  when: draft.when.map(conditionOf),
   actions: draft.steps.map(actionOf),
 })
 
@@ -90,7 +89,7 @@ export function examples(t: (key: Parameters<RuleTranslator>[0]) => string): rea
     {
       name: t('automation.example_refund'),
       trigger: 'visitor_message',
-      when: [{ fact: 'text', contains_any: [t('automation.example_refund_word')] }],
+      when: [{ fact: 'text', contains: t('automation.example_refund_word') }],
       actions: [{ label: t('automation.example_refund_word') }],
     },
     {

@@ -1,11 +1,12 @@
 import { useState } from 'preact/hooks'
+import { ConditionsEditor } from '../../ui/conditions/editor.tsx'
 import { plus, trash } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { Collapsible, SelectField, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { removeAt } from '../list.ts'
 import type { Desk } from '../people/people-data.ts'
-import { ConditionsEditor } from '../routing/conditions.tsx'
+import { useFacts } from '../routing/facts.ts'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import {
@@ -37,6 +38,7 @@ interface Props {
 /** The bot editor. A new bot works with the defaults, so most fields are collapsed. */
 export function BotSheet({ bot, taken, onClose }: Props) {
   const t = useWords()
+  const facts = useFacts('bots')
   const site = useSite()
   const teams = useResource<Desk>('desk').value?.teams ?? []
   const [initial] = useState(() =>
@@ -80,7 +82,12 @@ export function BotSheet({ bot, taken, onClose }: Props) {
           onPick={team => change({ team: team || null })}
         />
       </div>
-      <ConditionsEditor rows={draft.when} hint={t('bots.conditions_hint')} onChange={when => change({ when })} />
+      <ConditionsEditor
+        clauses={draft.when}
+        facts={facts}
+        hint={t('bots.conditions_hint')}
+        onChange={when => change({ when })}
+      />
       <PluginFields draft={draft} change={change} />
       <Switch label={t('bots.enabled')} hint={t('bots.enabled_hint')} isOn={draft.on} onSwitch={on => change({ on })} />
       <Collapsible title={t('bots.answering')}>

@@ -1,5 +1,5 @@
 // A bot's settings, and how they convert to and from the editor's fields.
-import { conditionOf, rowOf } from '../routing/rules.ts'
+import { type Clause, clauseOf, conditionOf } from '../../ui/conditions/rows.ts'
 import type { AdminTranslator } from '../words.ts'
 import type { Bot, BotSettings } from './types.ts'
 
@@ -98,7 +98,7 @@ export function suggestName(displayName: string, taken: readonly string[]): stri
 /** Numbers are text while they are edited, so that a field can be empty or end in a decimal point. */
 export const draftOf = ({ when, priority, threshold, answer_s, idle_s, cooldown_s, ...rest }: BotSettings) => ({
   ...rest,
-  when: when.map(rowOf) as readonly ReturnType<typeof rowOf>[],
+  when: when.map(clauseOf) as readonly Clause[],
   priority: String(priority),
   threshold: String(percentOf(threshold)),
   answer_s: String(answer_s),

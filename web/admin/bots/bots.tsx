@@ -109,7 +109,10 @@ function BotRow({ bot, isAdmin }: { bot: Bot; isAdmin: boolean }) {
         </p>
         <p>
           {bot.when.length > 0 ? (
-            <Sentence textKey="bots.answers_if" values={{ hours, conditions: <Conditions when={bot.when} /> }} />
+            <Sentence
+              textKey="bots.answers_if"
+              values={{ hours, conditions: <Conditions when={bot.when} use="bots" /> }}
+            />
           ) : (
             t('bots.answers_all', { hours })
           )}

@@ -1,6 +1,6 @@
 // The API's types for bots, the knowledge base and LLMs.
 import type { Override, SiteResponse, SiteSchema } from '../../api/schemas.ts'
-import type { Condition } from '../routing/rules.ts'
+import type { Condition } from '../../ui/conditions/rows.ts'
 import type { Visibility } from './visibility.ts'
 
 /** A condition has only the field of its operator. */

@@ -14,6 +14,8 @@ import { adminPluginsEn } from '../../ui/words/admin-plugins-en.ts'
 import { adminPluginsZhCN } from '../../ui/words/admin-plugins-zh-CN.ts'
 import { adminSignInEn } from '../../ui/words/admin-sign-in-en.ts'
 import { adminSignInZhCN } from '../../ui/words/admin-sign-in-zh-CN.ts'
+import { conditionsEn } from '../../ui/words/conditions-en.ts'
+import { conditionsZhCN } from '../../ui/words/conditions-zh-CN.ts'
 import { FIELDS } from '../channels/platforms.ts'
 import { KINDS, PRIORITIES } from '../replies/step.ts'
 import { formatSpan } from '../routing/routing.tsx'
@@ -27,6 +29,7 @@ const en = {
   ...adminMailboxEn,
   ...adminPluginsEn,
   ...adminSignInEn,
+  ...conditionsEn,
 }
 const zhCN = {
   ...adminAutomationZhCN,
@@ -35,6 +38,7 @@ const zhCN = {
   ...adminMailboxZhCN,
   ...adminPluginsZhCN,
   ...adminSignInZhCN,
+  ...conditionsZhCN,
 }
 export const useFormWords = withWords<keyof typeof en, AdminKey>(en, zhCN)
 
@@ -100,11 +104,7 @@ const event = choice(
   ]),
 )
 
-const fact = choice({
-  ...prefixed('automation.fact_', ['text', 'subject', 'state', 'team', 'label', 'priority', 'mailbox', 'rating']),
-  business_hours: 'automation.fact_hours',
-  channel: 'reports.channel',
-})
+const fact: Format = (value, t) => (`fact.${value}` in conditionsEn ? t(`fact.${value}` as Key) : undefined)
 
 /** The fields that mean the same in every form. */
 const COMMON: Fields = {
@@ -116,7 +116,7 @@ const COMMON: Fields = {
   role: ['teammate.role', choice(prefixed('role.', ['viewer', 'agent', 'supervisor', 'admin', 'owner']))],
   url: 'webhook.url',
   visibility: ['canned.visibility', choice(prefixed('visibility.', ['agents', 'bots', 'public']))],
-  when: 'trigger.conditions',
+  when: ['trigger.conditions', fact],
 }
 const STEPS: Fields = {
   ...prefixed('macro.', KINDS),
@@ -149,7 +149,6 @@ const FORMS: Readonly<Record<string, Fields>> = {
     ...prefixed('automation.', ['include_existing', 'order']),
     after_s: ['automation.after', duration()],
     trigger: ['automation.when', event],
-    when: ['trigger.conditions', fact],
   },
   'bot-actions': prefixed('http_action.', ['body', 'headers', 'method', 'url']),
   bots: {

@@ -1,11 +1,12 @@
 import { useState } from 'preact/hooks'
+import { ConditionsEditor } from '../../ui/conditions/editor.tsx'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { languageOptions } from '../appearance/settings.ts'
 import { isTaken, suggestName } from '../bots/bot.ts'
 import { SelectField, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
-import { ConditionsEditor } from '../routing/conditions.tsx'
+import { useFacts } from '../routing/facts.ts'
 import { useSite } from '../site/use-site.ts'
 import { bodyOf, draftOf, type Experiment, type ExperimentDraft, experimentPath, newVariant } from './experiment.ts'
 import { VariantFields } from './variant-fields.tsx'
@@ -21,6 +22,7 @@ interface Props {
 
 export function ExperimentSheet({ experiment, others, onClose }: Props) {
   const t = useExperimentWords()
+  const facts = useFacts('experiments')
   const site = useSite()
   const [initial] = useState(() => draftOf(experiment))
   const [draft, setDraft] = useState(initial)
@@ -86,7 +88,12 @@ export function ExperimentSheet({ experiment, others, onClose }: Props) {
           {t('experiment.add')}
         </button>
       )}
-      <ConditionsEditor rows={draft.when} hint={t('experiment.conditions_hint')} onChange={when => change({ when })} />
+      <ConditionsEditor
+        clauses={draft.when}
+        facts={facts}
+        hint={t('experiment.conditions_hint')}
+        onChange={when => change({ when })}
+      />
       <Switch
         label={t('experiment.running')}
         hint={t('experiment.running_hint')}

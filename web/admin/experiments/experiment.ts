@@ -1,8 +1,8 @@
 // An experiment's settings, and how they convert to and from the editor's fields.
 import type { Override, SiteResponse } from '../../api/schemas.ts'
+import { type Clause, type Condition, clauseOf, conditionOf } from '../../ui/conditions/rows.ts'
 import { filledTexts } from '../appearance/settings.ts'
 import type { Metric } from '../reports/figure.ts'
-import { type Condition, type ConditionRow, conditionOf, rowOf } from '../routing/rules.ts'
 
 /** A condition has only the field of its operator. */
 export type Experiment = Override<SiteResponse<'ExperimentView'>, { when: readonly Condition[] }>
@@ -45,7 +45,7 @@ export const draftOf = (experiment: Experiment | null) => ({
   name: experiment?.name ?? '',
   on: experiment?.on ?? true,
   goal: experiment?.goal ?? '',
-  when: (experiment?.when ?? []).map(rowOf) as readonly ConditionRow[],
+  when: (experiment?.when ?? []).map(clauseOf) as readonly Clause[],
   variants: experiment
     ? experiment.variants.map(
         (variant): VariantDraft => ({ ...variant, percent: String(variant.percent), isSaved: true }),

@@ -1,6 +1,6 @@
+import { Warning } from '../../ui/warning.tsx'
 import { Code } from '../components/code.tsx'
 import { Sheet } from '../components/sheet.tsx'
-import { Warning } from '../components/warning.tsx'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import type { LinkToCopy } from './emails.ts'

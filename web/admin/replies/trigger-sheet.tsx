@@ -1,18 +1,17 @@
 import { useState } from 'preact/hooks'
-import { replacing } from '../../api/patch.ts'
+import { ConditionsEditor } from '../../ui/conditions/editor.tsx'
+import { type Clause, clauseOf, conditionOf } from '../../ui/conditions/rows.ts'
 import { isSameName } from '../../ui/find-text.ts'
 import { SelectField, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import type { Desk } from '../people/people-data.ts'
+import { useFacts } from '../routing/facts.ts'
 import { saveRenamed } from '../site/all-or-nothing.ts'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { CHOICES, type ConditionFields, PAIRS, parseConditions, type Trigger, toConditionFields } from './trigger.ts'
+import type { Trigger } from './trigger.ts'
 
 const DEFAULT_REPEAT_DAYS = 7
-const MORE_NUMBERS = ['site_s', 'visits_min', 'visits_max'] as const
-const MORE_LISTS = ['referrer', 'language', 'country'] as const
-const MORE: readonly (keyof ConditionFields)[] = [...MORE_NUMBERS, ...MORE_LISTS, ...PAIRS]
 
 interface Props {
   trigger: Trigger | null
@@ -27,8 +26,9 @@ export function TriggerSheet({ trigger, example, others, onClose }: Props) {
   const site = useSite()
   const [initial] = useState(trigger ?? example)
   const [draft, setDraft] = useState(initial)
-  const [initialWhen] = useState(() => toConditionFields(initial.when))
+  const [initialWhen] = useState<readonly Clause[]>(() => initial.when.map(clauseOf))
   const [when, setWhen] = useState(initialWhen)
+  const facts = useFacts('triggers')
   const teams = useResource<Desk>('desk').value?.teams ?? []
   const change = (part: Partial<Trigger>) => setDraft({ ...draft, ...part })
   const isTaken = others.some(({ name }) => isSameName(name, draft.name))
@@ -41,17 +41,9 @@ export function TriggerSheet({ trigger, example, others, onClose }: Props) {
     await saveRenamed(site, pathOf(name), trigger ? pathOf(trigger.name) : null, {
       ...rule,
       again: draft.again,
-      when: replacing(trigger?.when, parseConditions(when)),
+      when: when.map(conditionOf),
     })
   }
-  const field = (name: keyof ConditionFields) => ({
-    label: t(`trigger.${name}`),
-    value: when[name],
-    onText: (text: string) => setWhen({ ...when, [name]: text }),
-  })
-  const number = (name: (typeof MORE_NUMBERS)[number] | 'page_s' | 'scroll') => (
-    <TextField key={name} {...field(name)} type="number" min={0} {...(name === 'scroll' && { max: 100 })} />
-  )
   return (
     <Sheet
       title={trigger?.name ?? t('trigger.new')}
@@ -92,48 +84,7 @@ export function TriggerSheet({ trigger, example, others, onClose }: Props) {
           onPick={team => change({ team })}
         />
       </div>
-      <h3>{t('trigger.conditions')}</h3>
-      <TextField
-        {...field('page')}
-        hint={t('trigger.page_hint')}
-        isMultiline
-        placeholder="https://shop.example/shoes*"
-      />
-      <div class="two-columns">
-        {number('page_s')}
-        {number('scroll')}
-      </div>
-      <div class="two-columns">
-        {CHOICES.map(name => (
-          <SelectField
-            key={name}
-            label={t(`trigger.${name}`)}
-            value={when[name]}
-            options={[
-              ['', t('trigger.any')],
-              ['true', t('visitor.yes')],
-              ['false', t('visitor.no')],
-            ]}
-            onPick={text => setWhen({ ...when, [name]: text })}
-          />
-        ))}
-      </div>
-      <details open={MORE.some(name => initialWhen[name])}>
-        <summary>{t('trigger.more_conditions')}</summary>
-        <div class="form-section">
-          <div class="two-columns">{MORE_NUMBERS.map(number)}</div>
-          <div class="two-columns">
-            {MORE_LISTS.map(name => (
-              <TextField key={name} {...field(name)} isMultiline hint={t(`trigger.${name}_hint`)} />
-            ))}
-          </div>
-          <div class="two-columns">
-            {PAIRS.map(name => (
-              <TextField key={name} {...field(name)} isMultiline hint={t(`trigger.${name}_hint`)} />
-            ))}
-          </div>
-        </div>
-      </details>
+      <ConditionsEditor clauses={when} facts={facts} hint={t('trigger.conditions_hint')} onChange={setWhen} />
       <div class="two-columns">
         <SelectField
           label={t('trigger.frequency')}

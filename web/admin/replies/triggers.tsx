@@ -5,15 +5,19 @@ import { Example, FirstStep, useFirstStepWords } from '../components/first-step.
 import { RowSwitch } from '../components/form.tsx'
 import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { NEW_TRIGGER, type Trigger, type TriggerConditions } from './trigger.ts'
+import { NEW_TRIGGER, type Trigger } from './trigger.ts'
 import { TriggerSheet } from './trigger-sheet.tsx'
 
 const pathOf = ({ name }: Trigger) => `triggers/${encodeURIComponent(name)}`
 
-const EXAMPLES: readonly (readonly ['pricing' | 'checkout' | 'returning', TriggerConditions])[] = [
-  ['pricing', { page: ['*/pricing*'], page_s: 30, online: true }],
-  ['checkout', { page: ['*/checkout*'], page_s: 60, online: true }],
-  ['returning', { visits_min: 3, page_s: 10, online: true }],
+const after = (seconds: number) => [
+  { fact: 'visit.page_s', at_least: seconds },
+  { fact: 'online', is: ['true'] },
+]
+const EXAMPLES: readonly (readonly ['pricing' | 'checkout' | 'returning', Trigger['when']])[] = [
+  ['pricing', [{ fact: 'page', matches: ['*/pricing*'] }, ...after(30)]],
+  ['checkout', [{ fact: 'page', matches: ['*/checkout*'] }, ...after(60)]],
+  ['returning', [{ fact: 'visit.count', at_least: 3 }, ...after(10)]],
 ]
 
 /** The triggers that prompt visitors before they write, and how often visitors replied. */

@@ -1,6 +1,8 @@
 import { useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
 import { CHANNELS } from '../../ui/channels.ts'
+import { factName } from '../../ui/conditions/facts.ts'
+import { clauseOf, rowsOf } from '../../ui/conditions/rows.ts'
 import { ErrorMessage } from '../components/feedback.tsx'
 import { SelectField, TextField } from '../components/form.tsx'
 import { SectionTitle } from '../components/section.tsx'
@@ -8,7 +10,7 @@ import { Sentence, SentenceValue } from '../components/sentence.tsx'
 import { type TeamSettings, useNames } from '../people/people-data.ts'
 import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { EMAIL_FACTS, factName, useRouteFacts } from './facts.ts'
+import { EMAIL_FACTS, useFacts } from './facts.ts'
 import type { Route } from './rules.ts'
 import { useConditionWords } from './words.ts'
 
@@ -25,11 +27,12 @@ interface Props {
 export function DryRunSection({ routes, teams }: Props) {
   const t = useConditionWords()
   const site = useSite()
-  const known = useRouteFacts()
+  const known = useFacts('routes')
   const [values, setValues] = useState<Readonly<Record<string, string>>>({})
   const [lastRun, setLastRun] = useState<{ result: DryRun; routes: readonly Route[] } | null>(null)
   const { act, problem, state } = useAction()
-  const facts = [...new Set(routes.flatMap(({ when = [] }) => when.map(({ fact }) => fact)))]
+  const rows = routes.flatMap(({ when = [] }) => when.map(clauseOf)).flatMap(rowsOf)
+  const facts = [...new Set(rows.map(({ fact }) => fact))]
   const set = (fact: string, value: string) => {
     setValues({ ...values, [fact]: value })
     setLastRun(null)

@@ -1,6 +1,6 @@
 import { peopleFrom } from '../../api/people.ts'
 import type { SiteResponse } from '../../api/schemas.ts'
-import { Warnings } from '../components/warning.tsx'
+import { Warnings } from '../../ui/warning.tsx'
 import { type Desk, seatOf } from '../people/people-data.ts'
 import { useResource } from '../site/use-site.ts'
 import { useWords } from '../words.ts'

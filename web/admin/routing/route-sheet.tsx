@@ -1,11 +1,12 @@
 import { useState } from 'preact/hooks'
+import { ConditionsEditor } from '../../ui/conditions/editor.tsx'
+import { type Clause, clauseOf, conditionOf } from '../../ui/conditions/rows.ts'
+import { Warning } from '../../ui/warning.tsx'
 import { SelectField, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
-import { Warning } from '../components/warning.tsx'
 import { parseList, type TeamSettings } from '../people/people-data.ts'
-import { ConditionsEditor } from './conditions.tsx'
-import { useRouteFacts } from './facts.ts'
-import { type ConditionRow, conditionOf, type Route, rowOf } from './rules.ts'
+import { useFacts } from './facts.ts'
+import type { Route } from './rules.ts'
 import { useConditionWords } from './words.ts'
 
 interface Props {
@@ -18,14 +19,14 @@ interface Props {
 
 export function RouteSheet({ route, isNew, teams, save, onClose }: Props) {
   const t = useConditionWords()
-  const facts = useRouteFacts()
+  const facts = useFacts('routes')
   const [initial] = useState(() => ({
-    rows: (route.when ?? []).map(rowOf),
+    rows: (route.when ?? []).map(clauseOf),
     team: route.team ?? '',
     skills: (route.skills ?? []).join(', '),
     priority: String(route.priority ?? 0),
   }))
-  const [rows, setRows] = useState<readonly ConditionRow[]>(initial.rows)
+  const [rows, setRows] = useState<readonly Clause[]>(initial.rows)
   const [team, setTeam] = useState(initial.team)
   const [skills, setSkills] = useState(initial.skills)
   const [priority, setPriority] = useState(initial.priority)
@@ -42,7 +43,7 @@ export function RouteSheet({ route, isNew, teams, save, onClose }: Props) {
         save({ when: rows.map(conditionOf), team: team || null, skills: parseList(skills), priority: Number(priority) })
       }
     >
-      <ConditionsEditor rows={rows} facts={facts} hint={t('routing.conditions_hint')} onChange={setRows} />
+      <ConditionsEditor clauses={rows} facts={facts} hint={t('routing.conditions_hint')} onChange={setRows} />
       <SelectField
         label={t('routing.team')}
         value={team}

@@ -1,6 +1,9 @@
 import { Fragment } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import { more, pen } from '../../ui/action-icons.ts'
+import { clauseOf } from '../../ui/conditions/rows.ts'
+import { hasConditionWarnings } from '../../ui/conditions/warnings.ts'
+import { useEditorWords } from '../../ui/conditions/words.ts'
 import { trash } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
@@ -9,10 +12,9 @@ import { arrowDown, arrowUp, grip } from '../icons.ts'
 import { insertAt, removeAt } from '../list.ts'
 import type { TeamSettings } from '../people/people-data.ts'
 import { useWords } from '../words.ts'
-import { conditionWarnings } from './condition-warnings.ts'
 import { Conditions } from './conditions.tsx'
-import { useRouteFacts } from './facts.ts'
-import { type Route, rowOf } from './rules.ts'
+import { useFacts } from './facts.ts'
+import type { Route } from './rules.ts'
 import { useConditionWords } from './words.ts'
 
 interface Props {
@@ -25,7 +27,8 @@ interface Props {
 /** The ordered rules. The first match wins. To reorder them, drag a handle or press Alt and an arrow key. */
 export function RouteList({ routes, teams, onOpen, onChange }: Props) {
   const t = useConditionWords()
-  const facts = useRouteFacts()
+  const tEditor = useEditorWords()
+  const facts = useFacts('routes')
   const list = useRef<HTMLOListElement>(null)
   const [dragged, setDragged] = useState<number | null>(null)
   const move = (from: number, to: number) => {
@@ -37,7 +40,7 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
   }
   const fallbackTeams = teams.filter(({ shares }) => shares)
   const hasWarnings = ({ when = [], team }: Route) =>
-    (team && !teams.some(each => each.team === team)) || conditionWarnings(when.map(rowOf), facts, t).flat().length > 0
+    (team && !teams.some(each => each.team === team)) || hasConditionWarnings(when.map(clauseOf), facts, tEditor)
   return (
     <ol class="rules" ref={list}>
       {routes.map((route, index) => (
@@ -140,7 +143,7 @@ function RouteSentence({ route, teams }: { route: Route; teams: readonly TeamSet
   return (
     <>
       {when.length > 0 ? (
-        <Sentence textKey="routing.summary_if" values={{ conditions: <Conditions when={when} />, then }} />
+        <Sentence textKey="routing.summary_if" values={{ conditions: <Conditions when={when} use="routes" />, then }} />
       ) : (
         <Sentence textKey="routing.summary_always" values={{ then }} />
       )}

@@ -17,7 +17,7 @@ import { FallbackWarning } from './fallback-warning.tsx'
 import { RouteSheet } from './route-sheet.tsx'
 import { RouteList } from './routes.tsx'
 import './routing.css'
-import { conditionOf, NEW_CONDITION, type Route, type Rules } from './rules.ts'
+import type { Route, Rules } from './rules.ts'
 
 const PATH = 'rules'
 const MINUTE = 60
@@ -60,7 +60,7 @@ function Editor({ rules, teams, etag }: { rules: Rules; teams: Desk['teams']; et
         <button
           type="button"
           class="btn primary small"
-          onClick={() => open({ route: { when: [conditionOf(NEW_CONDITION)] }, index: rules.routes.length })}
+          onClick={() => open({ route: { when: [{ fact: 'page', contains: '' }] }, index: rules.routes.length })}
         >
           <Icon path={plus} size={14} />
           {t('routing.new_rule')}

@@ -1,8 +1,6 @@
 // API types and helpers for routing rules and business hours.
 import type { Override, SiteResponse, SiteSchema } from '../../api/schemas.ts'
 
-export type Condition = SiteSchema<'ConditionView'>
-
 export type Route = SiteSchema<'RouteView'>
 
 export type TimeRange = SiteSchema<'StretchView'>
@@ -17,40 +15,6 @@ export type Rules = Override<SiteResponse<'Rules'>, { routes: readonly Route[]; 
 
 export const DAYS = ['mon', 'tue', 'wed', 'thu', 'fri', 'sat', 'sun'] as const
 export type Day = (typeof DAYS)[number]
-
-/** The operators of routing rules, bots and experiments. */
-export const OPERATORS = ['is', 'starts_with', 'contains'] as const
-/** Only automation rules have the others. */
-export type ConditionOperator = (typeof OPERATORS)[number] | 'is_not' | 'contains_any' | 'contains_none'
-export const isWholeValue = (operator: ConditionOperator) => operator === 'is' || operator === 'is_not'
-export const isNegated = (operator: ConditionOperator) => operator === 'is_not' || operator === 'contains_none'
-export const takesList = (operator: ConditionOperator) => operator !== 'starts_with' && operator !== 'contains'
-
-export const operatorOf = (condition: Condition): (typeof OPERATORS)[number] =>
-  condition.contains != null ? 'contains' : condition.starts_with != null ? 'starts_with' : 'is'
-
-/** A condition while it is being edited. */
-export interface ConditionRow {
-  fact: string
-  operator: ConditionOperator
-  /** Operators that take no list use only the first. */
-  values: readonly string[]
-}
-
-export const NEW_CONDITION: ConditionRow = { fact: 'page', operator: 'contains', values: [''] }
-
-export const valuesOf = ({ operator, values }: ConditionRow) => (takesList(operator) ? values : values.slice(0, 1))
-
-export const rowOf = (condition: Condition): ConditionRow => ({
-  fact: condition.fact,
-  operator: operatorOf(condition),
-  values: condition.is?.length ? condition.is : [condition.starts_with ?? condition.contains ?? ''],
-})
-
-export const conditionOf = ({ fact, operator, values }: ConditionRow): Condition => ({
-  fact: fact.trim(),
-  [operator]: takesList(operator) ? [...new Set(values)] : values[0],
-})
 
 /** The localized name of a weekday. January 4, 2021 was a Monday. */
 export const dayName = (day: Day, locale: string, weekday: 'short' | 'long' = 'short') =>

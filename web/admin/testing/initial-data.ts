@@ -3,6 +3,7 @@ import { sample } from '../../ui/api-reference/sample.ts'
 import { botReport, bots, connectors, firstQuestions, httpActions } from './fake-bots.ts'
 import { channelAccounts } from './fake-channels.ts'
 import { experimentResources } from './fake-experiments.ts'
+import { facts } from './fake-facts.ts'
 import { entries, reviewGroups } from './fake-knowledge.ts'
 import { pluginResources } from './fake-plugins.ts'
 import { sources } from './fake-sources.ts'
@@ -285,7 +286,11 @@ export const initialData = () => ({
         team: 't2',
         again: 'visit',
         priority: 1,
-        when: { page: ['https://shop.pinemoss.example/tents*'], page_s: 20, online: true },
+        when: [
+          { fact: 'page', matches: ['https://shop.pinemoss.example/tents*'] },
+          { fact: 'visit.page_s', at_least: 20 },
+          { fact: 'online', is: ['true'] },
+        ],
         spoken: 1204,
         answered: 96,
       },
@@ -295,7 +300,17 @@ export const initialData = () => ({
         text: 'Questions about postage?',
         again: 'once',
         priority: 0,
-        when: { page: ['*/cart'], page_s: 60, visits_min: 2 },
+        when: [
+          { fact: 'page', matches: ['*/cart'] },
+          { fact: 'visit.page_s', at_least: 60 },
+          {
+            any: [
+              { fact: 'visit.count', at_least: 2 },
+              { fact: 'attribute.plan', is: ['Trail club'] },
+              { fact: 'email', is_set: true },
+            ],
+          },
+        ],
         spoken: 310,
         answered: 12,
       },
@@ -344,6 +359,7 @@ export const initialData = () => ({
   reviews: { groups: reviewGroups },
   'reports/bots': { ...botReport },
   knowledge: { entries },
+  facts: { facts },
   attributes: {
     attributes: [
       { whose: 'visitor', name: 'plan', type: 'choice', title: 'Plan', options: ['Trail club', 'Free'] },

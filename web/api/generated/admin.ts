@@ -38,6 +38,20 @@ export interface components {
             fragmentation: number;
             resident_bytes: number;
         };
+        AlternativeCondition: {
+            at_least?: number | null;
+            at_most?: number | null;
+            contains?: string | null;
+            contains_any?: string[] | null;
+            contains_none?: string[] | null;
+            fact: string;
+            is?: string[] | null;
+            is_not?: string[] | null;
+            is_set?: boolean | null;
+            matches?: string[] | null;
+            open?: boolean | null;
+            starts_with?: string | null;
+        };
         AttributesView: {
             conversation: {
                 [key: string]: string;
@@ -149,9 +163,18 @@ export interface components {
             shards: components["schemas"]["ShardView"][];
         };
         ConditionView: {
+            any?: components["schemas"]["AlternativeCondition"][] | null;
+            at_least?: number | null;
+            at_most?: number | null;
             contains?: string | null;
-            fact: string;
+            contains_any?: string[] | null;
+            contains_none?: string[] | null;
+            fact?: string;
             is?: string[] | null;
+            is_not?: string[] | null;
+            is_set?: boolean | null;
+            matches?: string[] | null;
+            open?: boolean | null;
             starts_with?: string | null;
         };
         Conversation: {

@@ -62,6 +62,20 @@ export interface components {
             readonly site: string;
             readonly suspended: boolean;
         };
+        readonly AlternativeCondition: {
+            readonly at_least?: number | null;
+            readonly at_most?: number | null;
+            readonly contains?: string | null;
+            readonly contains_any?: readonly string[] | null;
+            readonly contains_none?: readonly string[] | null;
+            readonly fact: string;
+            readonly is?: readonly string[] | null;
+            readonly is_not?: readonly string[] | null;
+            readonly is_set?: boolean | null;
+            readonly matches?: readonly string[] | null;
+            readonly open?: boolean | null;
+            readonly starts_with?: string | null;
+        };
         readonly Appearance: {
             readonly color?: string | null;
             readonly corner?: components["schemas"]["Corner"] | null;
@@ -220,16 +234,6 @@ export interface components {
         } | {
             readonly close: string;
         };
-        readonly AutomationCondition: {
-            readonly contains?: string | null;
-            readonly contains_any?: readonly string[] | null;
-            readonly contains_none?: readonly string[] | null;
-            readonly fact: string;
-            readonly is?: readonly string[] | null;
-            readonly is_not?: readonly string[] | null;
-            readonly open?: boolean | null;
-            readonly starts_with?: string | null;
-        };
         readonly AutomationPreview: {
             readonly checked: number;
             readonly matched: number;
@@ -248,7 +252,7 @@ export interface components {
             readonly trigger: components["schemas"]["AutomationTrigger"];
             readonly when?: components["schemas"]["AutomationSettings_when"];
         };
-        readonly AutomationSettings_when: readonly components["schemas"]["AutomationCondition"][];
+        readonly AutomationSettings_when: readonly components["schemas"]["ConditionView"][];
         readonly AutomationSettingsChange: {
             readonly actions?: components["schemas"]["AutomationSettingsChange_actions"];
             readonly after_s?: number | null;
@@ -259,7 +263,7 @@ export interface components {
             readonly when?: components["schemas"]["AutomationSettingsChange_when"];
         };
         readonly AutomationSettingsChange_actions: readonly components["schemas"]["AutomationAction"][];
-        readonly AutomationSettingsChange_when: readonly components["schemas"]["AutomationCondition"][];
+        readonly AutomationSettingsChange_when: readonly components["schemas"]["ConditionView"][];
         readonly AutomationTarget: {
             readonly agent?: string | null;
             readonly team?: string | null;
@@ -272,7 +276,7 @@ export interface components {
             readonly on?: boolean;
             readonly order?: number;
             readonly trigger: components["schemas"]["AutomationTrigger"];
-            readonly when?: readonly components["schemas"]["AutomationCondition"][];
+            readonly when?: readonly components["schemas"]["ConditionView"][];
         } & {
             readonly name: string;
         };
@@ -680,9 +684,18 @@ export interface components {
             readonly ticket: string;
         };
         readonly ConditionView: {
+            readonly any?: readonly components["schemas"]["AlternativeCondition"][] | null;
+            readonly at_least?: number | null;
+            readonly at_most?: number | null;
             readonly contains?: string | null;
-            readonly fact: string;
+            readonly contains_any?: readonly string[] | null;
+            readonly contains_none?: readonly string[] | null;
+            readonly fact?: string;
             readonly is?: readonly string[] | null;
+            readonly is_not?: readonly string[] | null;
+            readonly is_set?: boolean | null;
+            readonly matches?: readonly string[] | null;
+            readonly open?: boolean | null;
             readonly starts_with?: string | null;
         };
         readonly Confirmation: {
@@ -1281,6 +1294,19 @@ export interface components {
         readonly ExportedSessions: {
             readonly sessions: readonly components["schemas"]["ExportedSession"][];
         };
+        readonly FactDefinition: {
+            readonly name: string;
+            readonly operators: readonly string[];
+            readonly title: string;
+            readonly type: components["schemas"]["FactType"];
+            readonly uses: readonly components["schemas"]["FactUse"][];
+            readonly values: readonly string[];
+        };
+        readonly FactList: {
+            readonly facts: readonly components["schemas"]["FactDefinition"][];
+        };
+        readonly FactType: "text" | "url" | "number" | "boolean" | "choice" | "hours" | "wait";
+        readonly FactUse: "routes" | "bots" | "experiments" | "automations" | "triggers";
         readonly FactView: {
             readonly name: string;
             readonly value: string;
@@ -2215,7 +2241,7 @@ export interface components {
             readonly speaks_as?: string | null;
             readonly team?: string | null;
             readonly text: string;
-            readonly when?: components["schemas"]["When"];
+            readonly when?: readonly components["schemas"]["ConditionView"][];
         };
         readonly RuleChange: {
             readonly again?: components["schemas"]["Often"];
@@ -2224,8 +2250,9 @@ export interface components {
             readonly speaks_as?: string | null;
             readonly team?: string | null;
             readonly text?: string;
-            readonly when?: components["schemas"]["When"];
+            readonly when?: components["schemas"]["RuleChange_when"];
         };
+        readonly RuleChange_when: readonly components["schemas"]["ConditionView"][];
         readonly Rules: {
             readonly hours?: components["schemas"]["HoursView"] | null;
             readonly requeue_s?: number;
@@ -2775,7 +2802,7 @@ export interface components {
             readonly speaks_as?: string | null;
             readonly team?: string | null;
             readonly text: string;
-            readonly when?: components["schemas"]["When"];
+            readonly when?: readonly components["schemas"]["ConditionView"][];
         } & {
             readonly name: string;
         };
@@ -2976,26 +3003,6 @@ export interface components {
         };
         readonly WhatsappTemplates: {
             readonly templates: readonly components["schemas"]["WhatsappTemplate"][];
-        };
-        readonly When: {
-            readonly attributes?: {
-                readonly [key: string]: unknown;
-            };
-            readonly campaign?: {
-                readonly [key: string]: unknown;
-            };
-            readonly country?: readonly string[];
-            readonly identified?: boolean | null;
-            readonly language?: readonly string[];
-            readonly online?: boolean | null;
-            readonly open?: boolean | null;
-            readonly page?: readonly string[];
-            readonly page_s?: number | null;
-            readonly referrer?: readonly string[];
-            readonly scroll?: number | null;
-            readonly site_s?: number | null;
-            readonly visits_max?: number | null;
-            readonly visits_min?: number | null;
         };
         readonly WidgetView: {
             readonly agents?: readonly components["schemas"]["AgentOfWidget"][];

@@ -167,7 +167,7 @@ mod tests {
             (Triggers, json!({ "fact": "visit.page_s", "at_most": 5 }), 422, "when[1]: `visit.page_s`"),
             (Triggers, json!({ "any": [{ "fact": "visit.page_s", "at_least": 5 }] }), 422, "when[1].any[0]: a group"),
             (Triggers, json!({ "fact": "online", "is": ["yes"] }), 422, "when[1]: the values"),
-            (Triggers, json!({ "fact": "visit.moon", "is_set": true }), 400, "when[1].fact:"),
+            (Triggers, json!({ "fact": "visit.campaign.source", "is_set": true }), 400, "when[1].fact:"),
         ] {
             let problem = check("when", &parse(&json!([valid, wrong])), &[], usage, 7).unwrap_err();
             assert!(problem.status == status && problem.detail.starts_with(start), "{wrong}: {}", problem.detail);

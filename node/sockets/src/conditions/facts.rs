@@ -96,11 +96,12 @@ const fn choice(name: &'static str, uses: &'static [FactUse], values: &'static [
 
 /// The type of a fact in a feature. Returns `None` if the name is reserved for a fact that the feature does not have.
 pub fn type_of(name: &str, usage: FactUse) -> Option<FactType> {
+    let is_parameter = name.strip_prefix(CAMPAIGN_PREFIX).is_some_and(|name| name.starts_with("utm_"));
     match FACTS.iter().find(|fact| fact.name == name) {
         Some(fact) if fact.uses.contains(&usage) => Some(fact.kind),
         // A form can have a field such as `state` or `subject`.
         Some(_) if name.contains('.') => None,
-        None if name.starts_with(CAMPAIGN_PREFIX) && usage == Triggers => Some(FactType::Text),
+        None if is_parameter && usage == Triggers => Some(FactType::Text),
         None if name.starts_with(VISIT_PREFIX) => None,
         _ => Some(FactType::Text),
     }

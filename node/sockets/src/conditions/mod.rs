@@ -7,11 +7,11 @@ pub mod facts;
 
 pub use check::check;
 
-use crate::site::desk::sorted;
 use proto::model::desk::{Condition, Predicate};
 use serde::{Deserialize, Serialize};
 use serde_json::Number;
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
@@ -113,7 +113,7 @@ impl ConditionView {
     /// `None` unless it has exactly one operator, or is only a group.
     pub(crate) fn predicate(&self) -> Option<Predicate> {
         let all = [
-            self.is.clone().map(|all| Predicate::Is(sorted(all))),
+            self.is.clone().map(|all| Predicate::Is(BTreeSet::from_iter(all).into_iter().collect())),
             self.starts_with.clone().map(Predicate::StartsWith),
             self.contains.clone().map(Predicate::Contains),
             self.is_not.clone().map(Predicate::IsNot),

@@ -1,22 +1,20 @@
 import { useId, useLayoutEffect, useRef } from 'preact/hooks'
-import { plus } from '../../ui/console-icons.ts'
-import { Icon } from '../../ui/icon.tsx'
-import { close } from '../../ui/icons.ts'
-import { SelectField } from '../components/form.tsx'
-import { removeAt, replaceAt } from '../list.ts'
+import { plus } from '../console-icons.ts'
+import { Icon } from '../icon.tsx'
+import { close } from '../icons.ts'
 import { type Fact, valueName } from './facts.ts'
-import { type ConditionRow, isWholeValue, takesList, valuesOf } from './rules.ts'
-import { useConditionWords } from './words.ts'
+import { CONDITIONS_MAX, isLimit, isWholeValue, type Row, takesList, valuesOf } from './rows.ts'
+import { useEditorWords } from './words.ts'
 
 interface Props {
-  row: ConditionRow
+  row: Row
   fact: Fact | undefined
   onChange: (values: readonly string[]) => void
 }
 
 /** The values of a condition. Some operators take several. */
 export function ConditionValues({ row, fact, onChange }: Props) {
-  const t = useConditionWords()
+  const t = useEditorWords()
   const listId = useId()
   const values = valuesOf(row)
   const isListed = isWholeValue(row.operator) && fact?.values !== undefined
@@ -34,12 +32,33 @@ export function ConditionValues({ row, fact, onChange }: Props) {
   return (
     <div ref={list} class="condition-values">
       {values.map((value, index) => {
-        const label = index === 0 ? t('routing.value') : t('condition.other_value', { n: index + 1 })
-        const change = (next: string) => onChange(replaceAt(row.values, index, next))
+        const label = index === 0 ? t('condition.value') : t('condition.other_value', { n: index + 1 })
+        const change = (next: string) => onChange(row.values.map((each, at) => (at === index ? next : each)))
         return (
           <div key={index}>
             {isListed ? (
-              <SelectField isLabelHidden label={label} value={value} options={optionsOf(fact, value)} onPick={change} />
+              <select
+                class="input"
+                aria-label={label}
+                value={value}
+                onChange={event => change(event.currentTarget.value)}
+              >
+                {optionsOf(fact, value).map(([key, text]) => (
+                  <option key={key} value={key}>
+                    {text}
+                  </option>
+                ))}
+              </select>
+            ) : isLimit(row.operator) ? (
+              <input
+                type="number"
+                class="input"
+                required
+                {...(fact?.isWait ? { min: 0 } : { step: 'any' })}
+                aria-label={label}
+                value={value}
+                onInput={event => change(event.currentTarget.value)}
+              />
             ) : (
               <input
                 type="text"
@@ -47,7 +66,7 @@ export function ConditionValues({ row, fact, onChange }: Props) {
                 required
                 dir="auto"
                 aria-label={label}
-                placeholder={t('routing.value')}
+                placeholder={t(row.operator === 'matches' ? 'condition.pattern' : 'condition.value')}
                 {...(fact?.suggestions && { list: listId })}
                 value={value}
                 onInput={event => change(event.currentTarget.value)}
@@ -59,8 +78,8 @@ export function ConditionValues({ row, fact, onChange }: Props) {
               <button
                 type="button"
                 class="icon-button"
-                aria-label={t('action.remove_named', { name: valueName(fact, value) ?? (value || label) })}
-                onClick={() => onChange(removeAt(values, index))}
+                aria-label={t('condition.remove', { name: valueName(fact, value) ?? (value || label) })}
+                onClick={() => onChange(values.filter((_, at) => at !== index))}
               >
                 <Icon path={close} size={14} />
               </button>
@@ -75,7 +94,7 @@ export function ConditionValues({ row, fact, onChange }: Props) {
           ))}
         </datalist>
       )}
-      {takesList(row.operator) && !fact?.isSingleChoice && nextValue !== undefined && (
+      {takesList(row.operator) && values.length < CONDITIONS_MAX && nextValue !== undefined && (
         <button type="button" class="btn ghost small align-start" onClick={() => add(nextValue)}>
           <Icon path={plus} size={14} />
           {t('condition.add_value')}

@@ -1,23 +1,24 @@
 import { expect, it } from 'vitest'
-import { conditionWarnings } from './condition-warnings.ts'
 import type { Fact } from './facts.ts'
-import { type Condition, conditionOf, rowOf } from './rules.ts'
-import type { ConditionTranslator } from './words.ts'
+import { type Condition, clauseOf } from './rows.ts'
+import { conditionWarnings } from './warnings.ts'
+import type { EditorTranslator } from './words.ts'
 
-const t = ((key: string) => key.replace('condition.', '')) as ConditionTranslator
+const t = ((key: string) => key.replace('condition.', '')) as EditorTranslator
 const values = new Map([['customer-care', 'Customer care']])
 const facts = new Map<string, Fact>([
-  ['mailbox', { name: 'Mailbox', values, ignoresCase: true }],
+  ['mailbox', { name: 'Mailbox', values }],
   ['account', { name: 'Account', values, isPartial: true }],
 ])
-const warningsOf = (...when: Condition[]) => conditionWarnings(when.map(rowOf), facts, t).flat()
+const warningsOf = (...when: Condition[]) => [...conditionWarnings(when.map(clauseOf), facts, t).values()].flat()
 
 it.each<[Condition, string]>([
   [{ fact: 'mailbox', is: ['customer-care', 'Customer care'] }, 'unknown_value'],
   [{ fact: 'mailbox', contains: '@shop.example' }, 'unknown_value'],
-  [{ fact: 'text', contains: 'invoice, cancel' }, 'list_in_part'],
+  [{ fact: 'text', starts_with: 'invoice, cancel' }, 'list_in_part'],
+  [{ any: [{ fact: 'text', contains: 'invoice, cancel' }] }, 'list_in_value'],
+  [{ fact: 'mailbox', is_not: ['sales'] }, 'excludes_nothing'],
   [{ fact: 'subject', is: ['发票，取消'] }, 'list_in_value'],
-  [{ fact: 'email', contains: '@Club.example' }, 'email_case'],
   [{ fact: 'email', is: ['@club.example'] }, 'email_part'],
   [{ fact: 'page', starts_with: '/cart' }, 'page_part'],
   [{ fact: 'country', is: ['Germany'] }, 'country_code'],
@@ -31,7 +32,9 @@ it.each<Condition>([
   { fact: 'mailbox', is: ['Customer-Care'] },
   { fact: 'mailbox', starts_with: 'customer' },
   { fact: 'account', is: ['unlisted'] },
-  { fact: 'email', contains: '@club.example' },
+  { fact: 'email', contains: '@Club.example' },
+  { fact: 'language', matches: ['de', 'de-*'] },
+  { fact: 'mailbox', is_set: false },
   { fact: 'page', contains: '/cart' },
   { fact: 'country', is: [''] },
   { fact: 'language', is: ['de', 'de-DE'] },
@@ -45,7 +48,15 @@ it('warns if two conditions exclude each other, except for labels', () => {
   expect([both('plan', ['b']), both('plan', ['a', 'b']), both('label', ['b'])]).toEqual([['contradiction'], [], []])
 })
 
-it('keeps a value that contains a comma', () => {
-  const condition = { fact: 'attribute.company', is: ['Larch, Inc.', 'Pine'] }
-  expect(conditionOf(rowOf(condition))).toEqual(condition)
+const text = (part: Condition) => ({ fact: 'text', ...part })
+
+it.each<[Condition[], string[]]>([
+  [[text({ contains_none: ['refund'] }), text({ contains: 'refunded' })], ['excluded']],
+  [[text({ contains: 'refund' }), text({ is_set: false })], ['excluded']],
+  [[text({ contains: 'refund' }), text({ contains_none: ['refunded'] })], []],
+  [[text({ contains: 'refund' }), text({ is_not: ['refund'] })], []],
+  [[text({ contains_none: ['refund'] }), text({ is_set: true })], []],
+  [[{ any: [text({ is: ['a'] }), text({ is: ['b'] })] }, text({ is: ['a'] })], []],
+])('checks %j', (when, warnings) => {
+  expect(warningsOf(...when)).toEqual(warnings)
 })

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
-import { warn } from '../../ui/action-icons.ts'
-import { Icon } from '../../ui/icon.tsx'
+import { warn } from './action-icons.ts'
+import { Icon } from './icon.tsx'
 
 /** Points out that a setting does not have the effect that the user probably expects. */
 export function Warning({ children }: { children: ComponentChildren }) {
