@@ -256,7 +256,10 @@ export class Screen extends Observable<ScreenState> {
     const claimedSession = this.#state.claimedSession === session ? session : null
     const target = seq ? { seq } : null
     this.wantsFocus = false
-    if (session !== this.#state.activeSession) this.#advancedAt.conversation = -REPEAT_MS
+    if (session !== this.#state.activeSession) {
+      this.#advancedAt.conversation = -REPEAT_MS
+      if (session) this.#request(session)
+    }
     this.#set({
       activeSession: session,
       target,
@@ -267,6 +270,13 @@ export class Screen extends Observable<ScreenState> {
       side: this.#openForward(session),
       actionError: null,
     })
+  }
+
+  /** Sends the conversation's request first, so that the pane renders while it is under way. */
+  #request(session: string) {
+    const conversation = this.desk.conversation(session)
+    conversation.pane.expectRender(this.desk.state.hasSla)
+    void conversation.open()
   }
 
   /** Shows the session in which the open chat continues. An open dialog stays, and acts on that session. */

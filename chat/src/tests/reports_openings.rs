@@ -129,7 +129,8 @@ fn erased_session_has_no_time_for_the_customers_timeline() {
     let mut world = site(7);
     let last_ms = |world: &World| world.shard.customer_last_ms(&world.rows, SITE, session(1)).unwrap();
     world.play(true, [(1, say(1, VISITOR, 1, "hello")), (2, close(1, Party::System))]);
-    assert!(last_ms(&world).is_some());
+    let customer = world.shard.customer(&world.rows, SITE, session(1)).unwrap().unwrap();
+    assert_eq!(last_ms(&world), Some(customer.last_ms));
     world.play(true, [(3, super::directory::erase(1))]);
     assert_eq!(last_ms(&world), None);
 }

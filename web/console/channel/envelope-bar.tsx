@@ -92,13 +92,13 @@ export function RecipientSummary({
     element?.removeAttribute('data-compact')
     element?.toggleAttribute('data-compact', element.scrollWidth > element.clientWidth)
   }
-  useLayoutEffect(fit)
+  // A new observer reports once before the next paint, so no render forces a layout.
   useLayoutEffect(() => {
     const observer = new ResizeObserver(fit)
     const bar = line.current?.closest('.envelope-bar')
     if (bar) observer.observe(bar)
     return () => observer.disconnect()
-  }, [])
+  })
   return (
     <span ref={line} class="envelope-recipients">
       {shownFields(envelope).map(field => {

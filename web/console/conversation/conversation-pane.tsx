@@ -95,11 +95,7 @@ export function ConversationPane({ session, target = null }: { session: string; 
   usePart(session, 'ticket')
   usePart(session, 'presence')
   usePart(session, 'sla', hasSla)
-  useLayoutEffect(() => {
-    // The socket keeps a chat current that was loaded a moment ago for its assignment.
-    const isCurrent = conversation.pane.isPreloaded && conversation.isMine && row && !isTicket(row)
-    if (!isCurrent) void conversation.refresh().then(() => setCached(false))
-  }, [conversation])
+  useLayoutEffect(() => void conversation.open().then(() => setCached(false)), [conversation])
   useEffect(() => {
     const load = () => void conversation.pane.reload('customer')
     // A change to a linked customer sends no event here, and the agent may have just made one in the shop or CRM.

@@ -305,6 +305,13 @@ export class Conversation extends Observable<ConversationState> {
     return this.#refreshing
   }
 
+  /** Loads the conversation for its pane, which shares the request of the click that opens it. */
+  async open(): Promise<void> {
+    // The socket keeps a chat current that was loaded a moment ago for its assignment.
+    const isCurrent = this.pane.isPreloaded && this.isMine && this.#view && !isTicket(this.#view)
+    if (!isCurrent) await (this.#refreshing ?? this.refresh())
+  }
+
   /** Shows the view that a write returned. It needs no request if the socket has delivered the write's events. */
   async applyWritten(view: ConversationView | undefined): Promise<void> {
     await this.#refreshing

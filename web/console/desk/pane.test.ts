@@ -1,9 +1,11 @@
 // Counts the requests that a displayed conversation causes.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { memoryStore } from '../../protocol/store.ts'
+import { Screen } from '../screen.ts'
 import { FakeSite } from '../testing/fake-site.ts'
 import { mockInstantHashes } from '../testing/instant-hashes.ts'
 import { Desk } from './desk.ts'
+import { Lists } from './lists.ts'
 import type { Part } from './pane.ts'
 import type { Ticket } from './tickets.ts'
 
@@ -25,7 +27,7 @@ function takeRequests(): string[] {
 async function show() {
   const conversation = desk.conversation('s1')
   const stops = PARTS.map(part => conversation.pane.watch(part))
-  void conversation.refresh()
+  void conversation.open()
   conversation.subscribe(() => desk.tickets.setVisible('conversation', conversation.row ? [conversation.row] : []))
   await advanceTime(1000)
   const hide = () => {
@@ -161,6 +163,18 @@ test('a chat that is closed as spam loads its ticket again', async () => {
   site.append('s2', { kind: 'closed', by: { kind: 'agent', id: 'a1' } })
   await advanceTime(6000)
   expect(desk.tickets.get('s2')?.spam).toBe(true)
+})
+
+test('a click sends the one request for a conversation before its pane renders', async () => {
+  takeRequests()
+  new Screen(desk, new Lists(desk)).select('s1')
+  await null
+  expect(takeRequests()).toEqual(['conversation,customer,emails,ticket,presence'])
+  const { pane } = desk.conversation('s1')
+  for (const part of PARTS) if (part !== 'sla') pane.watch(part)
+  void desk.conversation('s1').open()
+  await advanceTime(1000)
+  expect([takeRequests(), pane.values.ticket?.ticket.number]).toEqual([[], 7])
 })
 
 test('a chat that is opened later loads its parts again', async () => {

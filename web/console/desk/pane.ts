@@ -114,6 +114,12 @@ export class Pane {
     }
   }
 
+  /** Adds the parts that the next render will watch to the conversation's next request. */
+  expectRender(hasSla: boolean): void {
+    const parts = (Object.keys(RULES) as Part[]).filter(part => hasSla || part !== 'sla')
+    for (const part of parts) setTimeout(this.watch(part))
+  }
+
   /** Adds the parts of a new row to the conversation's next request, so that the list needs none of its own. */
   preload(): void {
     this.#preload ??= 'due'
