@@ -166,15 +166,20 @@ test('a chat that is closed as spam loads its ticket again', async () => {
 })
 
 test('a click sends the one request for a conversation before its pane renders', async () => {
+  const screen = new Screen(desk, new Lists(desk))
   takeRequests()
-  new Screen(desk, new Lists(desk)).select('s1')
+  const fetch = vi.fn(site.fetch)
+  vi.stubGlobal('fetch', fetch)
+  screen.select('s1')
+  // A render takes one turn of the microtask queue.
   await null
-  expect(takeRequests()).toEqual(['conversation,customer,emails,ticket,presence'])
+  expect(fetch).toHaveBeenCalledOnce()
   const { pane } = desk.conversation('s1')
   for (const part of PARTS) if (part !== 'sla') pane.watch(part)
   void desk.conversation('s1').open()
   await advanceTime(1000)
-  expect([takeRequests(), pane.values.ticket?.ticket.number]).toEqual([[], 7])
+  expect(takeRequests()).toEqual(['conversation,customer,emails,ticket,presence'])
+  expect(pane.values.ticket?.ticket.number).toBe(7)
 })
 
 test('a chat that is opened later loads its parts again', async () => {
