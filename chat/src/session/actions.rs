@@ -330,7 +330,7 @@ impl Session {
             Act::Label { label, on } => self.set_label(work, label, on),
             Act::Recall { seq } => {
                 self.dequeue(id, work, timers, seq);
-                self.withdraw_answer(work, timers, seq, None);
+                self.withdraw_answer(work, timers, seq, None, party);
                 if matches!(party, Party::Agent(_)) {
                     self.withdraw_chat_answer(rows, work, seq)?;
                 }

@@ -1,5 +1,6 @@
 //! Tests that an undone close or a recalled chat reply leaves no trace in reports.
 
+use super::directory::thread;
 use super::reports::{act, agent, all, hourly_sums, label};
 use super::reports_sla::{ANN, MINUTE_MS, VISITOR, outcomes, set_sla, site};
 use super::world::*;
@@ -77,6 +78,25 @@ fn reply(world: &mut World, minute: u64, n: u64) -> u64 {
 
 fn recall(seq: u64) -> Command {
     act(1, agent(ANN), &format!("recall {seq}"), Act::Recall { seq })
+}
+
+#[test]
+fn recalled_email_undoes_the_close_after_it_from_version_7() {
+    for (version, closed, reopened) in [(6, 1, 1), (7, 0, 0)] {
+        let mut world = World::single_shard();
+        let start = [Command::SetShardVersion { version }, login(ANN), presence(ANN, true), thread(1)];
+        world.play(true, start.map(|command| (1, command)));
+        world.play(true, [(2, say(1, VISITOR, 1, "hello"))]);
+        let seq = reply(&mut world, 4, 1);
+        world.play(true, [(4, close(1, agent(ANN))), (4, recall(seq))]);
+        let site = all(&world, ReportKind::Site, 0);
+        assert_eq!((site.closed, site.reopened, site.first_response.count), (closed, reopened, 0));
+        assert_eq!(world.row_of(1).waits_since_ms, Some(2 * MINUTE_MS));
+        world.play(true, [(9, say(1, agent(ANN), 2, "corrected")), (9, close(1, agent(ANN)))]);
+        let site = all(&world, ReportKind::Site, 0);
+        assert_eq!((site.closed, site.resolution.count), (closed + 1, closed + 1));
+        assert_eq!(site.resolution.sum_ms, 7 * MINUTE_MS);
+    }
 }
 
 #[test]

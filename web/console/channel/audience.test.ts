@@ -2,7 +2,8 @@ import { expect, it } from 'vitest'
 import { memoryStore } from '../../protocol/store.ts'
 import { Drafts } from '../desk/drafts.ts'
 import { type Audience, forAnswer } from '../desk/envelope.ts'
-import { hintsOf, noticeOf, quotationOf, type Reply, readdress, replyOf, subjectOf } from './audience.ts'
+import type { TimelineItem } from '../desk/timeline.ts'
+import { hintsOf, mergedPeople, noticeOf, quotationOf, type Reply, readdress, replyOf, subjectOf } from './audience.ts'
 
 const both = { to: ['dee'], cc: ['fitter'] }
 const fitter = { to: ['fitter'], cc: [] }
@@ -170,4 +171,22 @@ it('highlights the new addresses of a reply while they are among its recipients'
   const added = (cc: string[]) =>
     hintsOf(reply, { ...both, cc, bcc: [], subject: '', signature: true }, undefined).added
   expect([added(['fitter', 'kim']), added([])]).toEqual([['fitter'], []])
+})
+
+it("offers the people of a merged ticket's email until it is answered, and adds nobody", () => {
+  const log = (...messages: [string, number, boolean?][]) =>
+    messages.map(([from, at, isRecalled]) => ({ kind: 'message', from, at, isRecalled })) as TimelineItem[]
+  const email = { ...headers, of: 1, last: 1, reply: { to: ['dee'], cc: ['boss', 'typo', 'lee'], offered: ['forged'] } }
+  const source = { emails: { thread, emails: [email] }, items: log(['visitor', 5]) }
+  const page = { thread: { ...thread, cc: [], former_addresses: ['typo'] }, emails: [] }
+  const people = (items: TimelineItem[]) => mergedPeople({ emails: page, items }, [source])
+  expect(people(log(['agent', 6]))).toEqual([])
+  const merged = people(log(['agent', 4], ['agent', 6, true]))
+  const reply = replyOf(page, 0) as Reply
+  const notice = (cc: readonly string[]) => {
+    const shown = { to: ['dee'], cc, bcc: [], subject: '', signature: true }
+    return noticeOf(reply, shown, hintsOf(reply, shown, undefined, {}, merged))
+  }
+  expect(notice(reply.audience.cc)).toEqual({ kind: 'merged', address: 'boss, lee', fix: { cc: ['boss', 'lee'] } })
+  expect(notice(['boss', 'lee'])).toBeNull()
 })

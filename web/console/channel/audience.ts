@@ -3,6 +3,7 @@ import { findLast } from '../../ui/list.ts'
 import type { Draft } from '../desk/drafts.ts'
 import { type Audience, type Envelope, hasRecipient, RECIPIENT_FIELDS } from '../desk/envelope.ts'
 import type { Ticket } from '../desk/tickets.ts'
+import type { TimelineItem } from '../desk/timeline.ts'
 import { customerAddresses } from '../email-cards/customer-addresses.ts'
 import type { ThreadEmails } from './email-drafts.ts'
 
@@ -66,6 +67,23 @@ function isColleaguesForward(
   return Boolean(message_id) && ![author, ...customer].some(address => audience.includes(address))
 }
 
+interface Log {
+  emails?: ThreadEmails | null | undefined
+  items: readonly TimelineItem[]
+}
+
+/** The people on the merged tickets' unanswered emails. They are only offered, because a reply may not be for them. */
+export function mergedPeople(target: Log, sources: readonly Log[]): string[] {
+  const lastAt = ({ items }: Log, from: 'visitor' | 'agent') =>
+    findLast(items, item => item.kind === 'message' && item.from === from && !item.isRecalled)?.at ?? 0
+  const people = sources.flatMap(source => {
+    const isUnanswered = lastAt(source, 'visitor') > Math.max(lastAt(source, 'agent'), lastAt(target, 'agent'))
+    const reply = isUnanswered && source.emails ? replyOf(source.emails, 0) : null
+    return reply ? [...reply.audience.to, ...reply.audience.cc] : []
+  })
+  return [...new Set(people)].filter(address => !target.emails?.thread?.former_addresses?.includes(address))
+}
+
 export type Hints = ReturnType<typeof hintsOf>
 
 /** `kept` are the default recipients from when the draft was started. A side conversation has no customer. */
@@ -74,6 +92,7 @@ export function hintsOf(
   shown: Envelope,
   kept: Audience | undefined,
   { awaiting = [], side = false }: Partial<Ticket> = {},
+  merged: readonly string[] = [],
 ) {
   const isMissing = (address: string) => !hasRecipient(shown, address)
   const differs = (audience: Audience) => keyOf(audience) !== keyOf(reply.audience)
@@ -84,11 +103,12 @@ export function hintsOf(
     added: reply.added.filter(address => !isMissing(address)),
     awaiting: awaiting.filter(isMissing),
     offered: reply.offered.filter(address => isMissing(address) && !awaiting.includes(address)),
+    merged: merged.filter(isMissing),
   }
 }
 
 export interface Notice {
-  kind: 'outdated' | 'awaiting' | 'customer_added' | 'left_out'
+  kind: 'outdated' | 'awaiting' | 'customer_added' | 'left_out' | 'merged'
   address: string
   /** The recipients that settle it. */
   fix: Partial<Envelope>
@@ -113,7 +133,9 @@ export function noticeOf({ audience, customer }: Reply, shown: Envelope, hints: 
   const missing = (isReplyAll ? [...expected, ...hints.offered] : audience.to).find(
     address => !hasRecipient(shown, address),
   )
-  return missing ? { kind: 'left_out', ...adding(missing) } : null
+  if (missing) return { kind: 'left_out', ...adding(missing) }
+  if (!isReplyAll || hints.merged.length === 0) return null
+  return { kind: 'merged', address: hints.merged.join(', '), fix: { cc: [...shown.cc, ...hints.merged] } }
 }
 
 /** The email that a reply can quote, and whether it is quoted unless the agent chooses otherwise. */

@@ -13,7 +13,7 @@ import type { Conversation } from '../desk/conversation.ts'
 import { isReplyStarted } from '../desk/drafts.ts'
 import { envelopeProblem, RECIPIENT_FIELDS } from '../desk/envelope.ts'
 import { useScreen } from '../use-screen.ts'
-import { emailAt, hintsOf, noticeOf, quotationOf, readdress, replyOf, subjectOf } from './audience.ts'
+import { emailAt, hintsOf, mergedPeople, noticeOf, quotationOf, readdress, replyOf, subjectOf } from './audience.ts'
 import type { ThreadEmails } from './email-drafts.ts'
 import { CopyCount, EnvelopeBar } from './envelope-bar.tsx'
 import { Recipients } from './recipients.tsx'
@@ -28,6 +28,7 @@ const NOTICE_ACTIONS = {
   outdated: 'email.use_latest',
   awaiting: 'email.add_recipient',
   left_out: 'email.add_recipient',
+  merged: 'email.add_recipient',
   customer_added: 'email.remove_customer',
 } as const
 
@@ -52,9 +53,8 @@ export function EmailFields({ conversation, composer, name, statusSlot, onType }
   // The ticket says who waits, and whether the customer can be changed.
   useStore(screen.desk.tickets)
   const ticket = screen.desk.tickets.get(session)
-  const sources = (ticket?.merge_sources ?? []).flatMap(
-    source => screen.desk.conversation(source).state.view?.link ?? [],
-  )
+  const merged = useMergeSources(ticket?.merge_sources ?? [])
+  const sources = merged.flatMap(({ view }) => view?.link ?? [])
   const loaded = useThreadEmails(conversation)
   const [isOpen, setOpen] = useState(false)
   const draft = drafts.get(session)
@@ -88,7 +88,7 @@ export function EmailFields({ conversation, composer, name, statusSlot, onType }
   if (!loaded || !reply || !defaults) return null
   const envelope = { ...defaults, ...draft.envelope }
   const change = (part: EmailEnvelope) => drafts.setEnvelope(session, { ...drafts.get(session).envelope, ...part })
-  const hints = hintsOf(reply, envelope, draft.audience, ticket)
+  const hints = hintsOf(reply, envelope, draft.audience, ticket, mergedPeople(conversation.state, merged))
   const choose = (recipients: EmailEnvelope) => {
     onType()
     change(recipients)
@@ -107,7 +107,9 @@ export function EmailFields({ conversation, composer, name, statusSlot, onType }
   const problem = envelopeProblem(envelope) ?? (composer.uploads.some(({ failure }) => failure) ? 'failed_file' : null)
   const notice = problem ? null : noticeOf(reply, envelope, hints)
   const signature = loaded.thread?.signature
-  const missing = [...hints.awaiting, ...hints.offered].filter(address => address !== notice?.address)
+  const missing = [...new Set([...hints.awaiting, ...hints.offered, ...hints.merged])].filter(
+    address => address !== notice?.address,
+  )
   const fields = (
     <div class="envelope-fields">
       <SenderRow account={conversation.state.view?.link?.account ?? ''} />
@@ -273,6 +275,23 @@ function useChange(value: unknown, onChange: () => void) {
     if (previous.current !== value) onChange()
     previous.current = value
   }, [value])
+}
+
+/** The tickets that were merged into this one, with their emails. */
+function useMergeSources(sessions: readonly string[]) {
+  const { desk } = useScreen()
+  const [, rerender] = useState(0)
+  const sources = sessions.map(session => desk.conversation(session))
+  useLayoutEffect(() => {
+    const stops = sources.flatMap(each => [
+      each.subscribe(() => rerender(count => count + 1)),
+      each.pane.watch('emails'),
+    ])
+    return () => {
+      for (const stop of stops) stop()
+    }
+  }, [sessions.join()])
+  return sources.map(({ state }) => state)
 }
 
 /** The emails of the whole log. Those of an earlier customer are never returned. */

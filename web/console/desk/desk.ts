@@ -396,9 +396,10 @@ export class Desk extends Observable<DeskState> {
   // --- The site and its people
 
   /** Loads every agent's seat now and with each poll. Returns a function that stops this. */
-  watchSeats(): () => void {
+  watchSeats(onLoaded?: () => void): () => void {
     this.#seatWatchers++
-    void this.refresh()
+    if (this.#state.people.length <= PRELOADED_SEATS_MAX) onLoaded?.()
+    void this.refresh().then(onLoaded)
     return () => void this.#seatWatchers--
   }
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import type { DeskView, SeatView } from '../../api/types.ts'
+import type { DeskView, Person, SeatView } from '../../api/types.ts'
 import { ticketRules } from '../testing/fake-site.ts'
-import { canReceive, ownLoad, seatLoad } from './ownership.ts'
+import { canReceive, missingSeats, ownLoad, seatLoad } from './ownership.ts'
 
 const on = { rules: ticketRules() } as DeskView
 const full: SeatView = { agent: 'a2', state: 'online', reachable: true, open: 6, offered: 0, capacity: 6, teams: [] }
@@ -21,4 +21,12 @@ it.each([
   const can = (site: DeskView | null, isTicket: boolean) =>
     canReceive(site, { ...full, ...change }, { isTicket, canForce: false })
   expect([can(on, true), can(on, false), can(null, true)]).toEqual([ticket, chat, false])
+})
+
+it('gives a teammate who has never opened the console an offline seat that receives only tickets', () => {
+  const people = [{ agent: 'a2' }, { agent: 'a3' }, { agent: 'a4', role: 'viewer' }, { agent: 'a5', suspended: true }]
+  const seats = missingSeats([full], people as unknown as Person[])
+  expect(seats).toMatchObject([{ agent: 'a3', state: 'offline' }])
+  const can = (isTicket: boolean) => seats.every(seat => canReceive(on, seat, { isTicket, canForce: true }))
+  expect([can(true), can(false)]).toEqual([true, false])
 })

@@ -1,5 +1,5 @@
 // The rules by which agents keep their tickets. The server enforces the same rules.
-import type { ConversationView, DeskView, SeatView } from '../../api/types.ts'
+import type { ConversationView, DeskView, Person, SeatView } from '../../api/types.ts'
 
 type Row = { channel: string } | null | undefined
 /** The agent's conversations. `ownRows` has every live chat, but may lack tickets. */
@@ -37,6 +37,14 @@ export const isFree = (seat: SeatView) => isPresent(seat) && seatLoad(seat) < se
 /** Any agent can take over the chats of a teammate who is away or offline. */
 export const isAbsent = (site: DeskView | null, agent: string | null) =>
   Boolean(site?.seats.some(seat => seat.agent === agent && !isPresent(seat)))
+
+/** An offline seat for each teammate whom the desk does not know, because they have never opened the console. */
+export function missingSeats(seats: readonly SeatView[], people: readonly Person[]): SeatView[] {
+  const seated = new Set(seats.map(({ agent }) => agent))
+  return people
+    .filter(({ agent, role, suspended }) => !seated.has(agent) && role !== 'viewer' && !suspended)
+    .map(({ agent }) => ({ agent, state: 'offline', reachable: true, open: 0, offered: 0, capacity: 0, teams: [] }))
+}
 
 /** Whether a conversation can be transferred to this seat. */
 export function canReceive(site: DeskView | null, seat: SeatView, transfer: { isTicket: boolean; canForce: boolean }) {

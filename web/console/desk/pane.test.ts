@@ -91,6 +91,13 @@ test('a reply is followed by one request, without the customer', async () => {
   expect(takeRequests()).toEqual(['events', 'conversation,emails,ticket,sla'])
 })
 
+test("a merge loads the customer's other conversations again", async () => {
+  await showOwn()
+  site.append('s1', { kind: 'note', from: { kind: 'system' }, cid: '$merged_here', text: 'Merged.' })
+  await advanceTime(1000)
+  expect(takeRequests()).toEqual([expect.stringContaining('customer')])
+})
+
 test('an event that overtakes a response makes its parts load again', async () => {
   const { conversation } = await showOwn()
   vi.stubGlobal('fetch', async (url: string, init?: RequestInit) => {

@@ -52,6 +52,8 @@ const RULES: Record<Part, Rule> = {
     key: ({ channel, attributes, facts, customer_name, link }, items) => [
       [attributes.visitor, facts, customer_name, link?.address],
       channel === 'email' && findLast(items, item => item.kind === 'message' && item.from === 'visitor')?.seq,
+      // A merge closes one of the customer's other conversations.
+      findLast(items, item => item.kind === 'activity' && item.activity === 'merged_here')?.seq,
     ],
   },
   // Their signed URLs are valid for an hour.

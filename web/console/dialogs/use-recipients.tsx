@@ -1,4 +1,4 @@
-import { useEffect } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import { CAPACITY_MAX } from '../../api/people.ts'
 import type { SeatView } from '../../api/types.ts'
 import { clock } from '../../ui/action-icons.ts'
@@ -7,7 +7,7 @@ import { personName } from '../../ui/names.ts'
 import type { Option } from '../../ui/picker.tsx'
 import { AgentAvatar } from '../agent-avatar.tsx'
 import type { Recipient } from '../desk/desk.ts'
-import { canReceive, hasOwnership, isFree, isOffline, isPresent, seatLoad } from '../desk/ownership.ts'
+import { canReceive, hasOwnership, isFree, isOffline, isPresent, missingSeats, seatLoad } from '../desk/ownership.ts'
 import { useListWords } from '../list/words.ts'
 import { isSupervisor } from '../permissions.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
@@ -18,7 +18,9 @@ export function useRecipients(isTicket: boolean, owner: string | null | undefine
   const screen = useScreen()
   const { site, people, me } = useDesk()
   const canForce = isSupervisor(me.role)
-  useEffect(() => screen.desk.watchSeats(), [])
+  const [hasAllSeats, setHasAllSeats] = useState(false)
+  useEffect(() => screen.desk.watchSeats(() => setHasAllSeats(true)), [])
+  const seats = site ? [...site.seats, ...(hasAllSeats ? missingSeats(site.seats, people) : [])] : []
 
   const teams: Option[] = (site?.teams ?? []).map(({ team, name }) => ({
     key: `team ${team}`,
@@ -36,7 +38,7 @@ export function useRecipients(isTicket: boolean, owner: string | null | undefine
   const hintOf = (seat: SeatView) =>
     isOwned ? describeTickets(seat, seat.agent === owner, t) : describeCapacity(seat, t)
   const byAgent = new Map(people.map(each => [each.agent, each]))
-  const teammates: Option[] = (site?.seats ?? [])
+  const teammates: Option[] = seats
     .filter(({ agent }) => agent !== me.agent)
     .sort((a, b) => Number(isFree(b)) - Number(isFree(a)))
     .map(seat => {

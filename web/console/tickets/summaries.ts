@@ -46,11 +46,11 @@ export async function searchSummaries(api: SiteApi, text: string): Promise<Summa
 export const hasInTitle = (summary: Summary, text: string) =>
   titleOf(summary).toLowerCase().includes(text.toLowerCase())
 
-/** Undefined while they load, and null while they cannot be loaded. */
-export function useSummaries(sessions: readonly string[]) {
+/** Undefined while they load, and null while they cannot be loaded. A new `revision` loads them again. */
+export function useSummaries(sessions: readonly string[], revision = 0) {
   const { api } = useScreen().desk
   const list = sessions.slice(0, SESSIONS_MAX).join()
-  const found = useLoaded(list || null, () => fetchSummaries(api, `sessions=${list}`))
+  const found = useLoaded(list ? `${list} ${revision}` : null, () => fetchSummaries(api, `sessions=${list}`))
   return list ? found : []
 }
 

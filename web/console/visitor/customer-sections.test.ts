@@ -21,6 +21,14 @@ it.each([
 ])('a subject that has not loaded does not look like a ticket without one: %j', (summaries, expected) => {
   useSummaries.mockReturnValue(summaries)
   const known = { others: [{ session: 'a', channel: 'email', at_ms: 1 }] } as unknown as ConversationCustomer
-  const texts = textsIn(OtherConversations({ known }))
+  const texts = textsIn(OtherConversations({ known, merges: 0 }))
   expect(['…', 'contact.partial', 'Email', 'Order 43'].filter(text => texts.includes(text))).toEqual(expected)
+})
+
+it('a merge loads the other conversations again, and shows its source as merged', () => {
+  useSummaries.mockReturnValue([{ ticket: { session: 'a', merge_target: 'b' } }])
+  const known = { others: [{ session: 'a', state: 'waiting', at_ms: 1 }] } as unknown as ConversationCustomer
+  const texts = textsIn(OtherConversations({ known, merges: 1 }))
+  expect(useSummaries).toHaveBeenLastCalledWith(['a'], 1)
+  expect(['inbox.merged', 'In queue'].filter(text => texts.includes(text))).toEqual(['inbox.merged'])
 })

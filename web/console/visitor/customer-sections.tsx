@@ -43,10 +43,13 @@ export function CustomerNotice({ known, onMerged }: { known: ConversationCustome
   )
 }
 
-export function OtherConversations({ known: { customer, others, more, partial } }: { known: ConversationCustomer }) {
+/** `merges` counts the tickets that were merged into the open one. */
+export function OtherConversations({ known, merges }: { known: ConversationCustomer; merges: number }) {
+  const { customer, others, more, partial } = known
   const t = useVisitorWords()
   const screen = useScreen()
-  const summaries = useSummaries(others.map(({ session }) => session))
+  const sessions = others.map(({ session }) => session)
+  const summaries = useSummaries(sessions, merges)
   return (
     <section class="other-conversations" aria-label={t('contact.others')}>
       <h3>
@@ -61,6 +64,8 @@ export function OtherConversations({ known: { customer, others, more, partial } 
         {others.map(({ session, channel, state, at_ms, is_foreign }) => {
           const summary = summaries?.find(({ ticket }) => ticket.session === session)
           const number = summary?.ticket.number
+          const isMerged = Boolean(summary?.ticket.merge_target)
+          const status = isMerged ? t('inbox.merged') : stateName(state, t)
           return (
             <li key={session}>
               <button type="button" onClick={() => screen.select(session)}>
@@ -70,7 +75,7 @@ export function OtherConversations({ known: { customer, others, more, partial } 
                     {summaries ? (summary && titleOf(summary)) || channelName(channel, t) : '…'}
                   </span>
                   <small class="muted numeric">
-                    {state === 'closed' ? stateName(state, t) : <b>{stateName(state, t)}</b>}
+                    {isMerged || state === 'closed' ? status : <b>{status}</b>}
                     {number && ` · #${number}`} · {timeFormats(t.locale).ago(at_ms, t('now'))}
                     {is_foreign && ` · ${t('contact.foreign')}`}
                   </small>

@@ -34,6 +34,7 @@ export function VisitorPane({ session }: { session: string }) {
   const linked = known?.scope === 'customer' ? known.customer : undefined
   const address = isEmail ? view.link?.address : undefined
   const hasOtherAddress = address && linked?.email && linked.email.toLowerCase() !== address.toLowerCase()
+  const merges = screen.desk.tickets.get(session)?.merge_sources?.length ?? 0
   const details = { view, online: online ?? null, conversation, linked }
   return (
     <aside class="visitor-panel" aria-label={t('visitor.title')}>
@@ -83,7 +84,7 @@ export function VisitorPane({ session }: { session: string }) {
           <TicketRows state={state} />
         </Details>
       )}
-      {known && known.others.length > 0 && <OtherConversations known={known} />}
+      {known && known.others.length > 0 && <OtherConversations known={known} merges={merges} />}
       {(past.length > 0 || state.hasEarlier) && (
         <section>
           <h3>{t('visitor.previous_conversations')}</h3>

@@ -39,6 +39,7 @@ export const channelsEn = {
   'email.customer_added': "{address} will get this reply, but wasn't on the email that you are answering.",
   'email.remove_customer': 'Remove customer',
   'email.left_out': "{address} was on the email that you are answering, and won't get this reply.",
+  'email.merged': "A merged email included {address}, who won't get this reply.",
   'email.quote_shared': "Some recipients weren't on the quoted email.",
   'email.remove_quote': "Don't quote it",
   'email.use_latest': 'Use these recipients',

@@ -38,6 +38,7 @@ export const channelsZhCN: Record<keyof typeof channelsEn, Word> = {
   'email.customer_added': '{address} 会收到这封回复，但不在你回复的那封邮件中。',
   'email.remove_customer': '移除客户',
   'email.left_out': '{address} 在你回复的那封邮件中，但不会收到这封回复。',
+  'email.merged': '{address} 在合并的邮件中，但不会收到这封回复。',
   'email.quote_shared': '部分收件人不在所引用的邮件中。',
   'email.remove_quote': '不引用',
   'email.use_latest': '改用这些收件人',

@@ -82,6 +82,13 @@ async fn offline_agent_answers_forwards_and_hands_back_a_queued_ticket() -> anyh
     wait::until("the ticket is queued again", DEFAULT_TIMEOUT, is_requeued).await?;
     ensure!(mail.call(&mail.owner, "DELETE", &out_of_office, None).await?.status == 204);
     ensure!(transfer().await?.status == 200);
+    // Cy has signed in, but has never connected, so the desk has no seat for her.
+    let (cy, _) = add_account(&mail.cluster, SITE, "cy", "agent").await?;
+    let handed_over = wait::until("Bob hands the ticket over", DEFAULT_TIMEOUT, async || {
+        as_bob("POST", &format!("{path}/transfer"), json!({ "agent": cy })).await.ok()
+    })
+    .await?;
+    ensure!(handed_over["agent"] == json!(cy), "{handed_over}");
     let customer = mail.call_ok("GET", &format!("/v1/customers/{session}"), None).await?;
     for path in [path.clone(), format!("/v1/conversations/{}", customer["session"].as_str().context("no customer")?)] {
         ensure!(mail.call_ok("GET", &path, None).await?["blocked_until_ms"].is_null(), "the customer is blocked");

@@ -82,7 +82,7 @@ impl Session {
             self.return_undelivered(self.id, work, timers, names);
         }
         for seq in &failure.seqs {
-            self.withdraw_answer(work, timers, *seq, missed.as_ref());
+            self.withdraw_answer(work, timers, *seq, missed.as_ref(), Party::System);
         }
     }
 

@@ -218,13 +218,14 @@ impl Session {
     }
 
     /// Handles an answer that did not reach `missed`, or nobody if that is `None`. If it was the only answer, the
-    /// ticket returns with its earlier deadline.
+    /// ticket returns with its earlier deadline. `by` is who withdrew it.
     pub(in crate::session) fn withdraw_answer(
         &mut self,
         work: &mut Work,
         timers: &mut TimerQueue,
         seq: u64,
         missed: Option<&People>,
+        by: Party,
     ) {
         let Some(ticket) = self.change_ticket(work) else { return };
         if missed.is_none_or(|people| people.has_customer) {
@@ -237,9 +238,23 @@ impl Session {
         if let Some(wait) = ticket.last_wait.take_if(|wait| wait.answers.is_empty())
             && !self.has_status(SPAM)
         {
-            self.return_to_agents(work, timers);
+            let is_closed = self.open.is_none() && work.has(Feature::ReportCorrections);
+            match by {
+                Party::Agent(agent) if is_closed && self.is_undo(work, agent) => self.undo_close(work, agent),
+                _ => self.return_to_agents(work, timers),
+            }
             self.restore_wait(work, *wait);
         }
+    }
+
+    /// Undoes the close that followed an agent's answer. Only the wait that this answer ended returns with it.
+    fn undo_close(&mut self, work: &mut Work, agent: AgentId) {
+        let id = self.id;
+        let conversation = self.conversations;
+        self.log_act(id, work, Party::System, Act::Reopen { conversation });
+        let first_seq = self.log.head();
+        self.reopen(id, work, (conversation, first_seq), agent);
+        self.reset_turn(work);
     }
 
     fn restore_wait(&mut self, work: &mut Work, wait: EndedWait) {

@@ -104,18 +104,17 @@ pub async fn transfer(
         return propose_to_session(node, session, Command::ReassignIfUnchanged { session, agent: to, seen }).await;
     }
     let (site, conversation, part) = (state.site, state.conversation, state.part);
-    match state.agent {
-        // The desk knows who is online and has capacity.
-        Some(agent) if !actor.can_exceed_capacity => {
-            let command = Command::Transfer { site, agent, session, conversation, part, to };
-            let desk = node.router.shard_of(Target::Desk(site));
-            propose(node, desk, command).await
-        }
-        _ => {
-            check_available(node, session, to).await?;
-            propose_to_session(node, session, Command::ReassignIfUnchanged { session, agent: to, seen }).await
+    // The desk knows who is online and has capacity, but not who has signed in without ever connecting.
+    if let Some(agent) = state.agent.filter(|_| !actor.can_exceed_capacity) {
+        let command = Command::Transfer { site, agent, session, conversation, part, to };
+        let desk = node.router.shard_of(Target::Desk(site));
+        let result = propose(node, desk, command).await;
+        if !matches!(result, Err(ShardReply::Refused(Refused::AgentNotOnline))) {
+            return result;
         }
     }
+    check_available(node, session, to).await?;
+    propose_to_session(node, session, Command::ReassignIfUnchanged { session, agent: to, seen }).await
 }
 
 /// Assigns a waiting conversation to the agent who requests it, and returns once they have it. The call is idempotent.
