@@ -60,7 +60,7 @@ export function Layout() {
         >
           <Icon path={isMenuOpen ? close : menu} />
         </button>
-        <span class="truncate">{t(page.name)}</span>
+        <span class="truncate">{t('admin.title')}</span>
       </header>
       {/* The open menu replaces the page, so it becomes the main content. */}
       <div class="admin-menu" role={isMenuOpen ? 'main' : undefined}>
