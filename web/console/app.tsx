@@ -13,7 +13,7 @@ import './console.css'
 import { AgentLogin } from '../ui/agent-login.tsx'
 import { type ConsoleTranslator, loadConsoleTranslator } from '../ui/console-words.ts'
 import { useTheme } from '../ui/theme.ts'
-import { Log } from './conversation/lazy-parts.ts'
+import { Composer, Log } from './conversation/lazy-parts.ts'
 import { dropSubscription } from './notifications/browser.ts'
 import { Screen } from './screen.ts'
 import { Workspace } from './workspace.tsx'
@@ -47,8 +47,8 @@ export function App({ nodes, locale, sso, deskOptions }: AppProps) {
       dropSubscription().catch(() => {})
     }
     isOpen.current = true
-    // It loads beside the first requests, so it is there before a conversation is.
-    void Log.preload()
+    // They load beside the first requests, so they are there before a conversation is.
+    for (const part of [Log, Composer]) void part.preload()
     const desk = new Desk(account, { nodes, ...deskOptions, onLogout })
     const lists = new Lists(desk)
     setScreen(new Screen(desk, lists))

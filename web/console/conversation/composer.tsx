@@ -36,7 +36,7 @@ import {
   SuggestionList,
   Uploads,
 } from './lazy-parts.ts'
-import { MentionHint } from './note-text.tsx'
+import { MentionHint } from './mention-hint.tsx'
 import { sendAfterUploads } from './send-after-uploads.ts'
 import type { Suggestion } from './suggest.ts'
 import { useComposerAssist } from './use-composer-assist.ts'

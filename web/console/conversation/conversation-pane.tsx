@@ -19,9 +19,9 @@ import type { ConversationAction } from '../screen.ts'
 import { ReviewTag, TicketNumber, TicketTag } from '../ticket-tags.tsx'
 import { isPhone, useDesk, useScreen } from '../use-screen.ts'
 import { AssignmentBanner } from './assignment-banner.tsx'
-import { Composer } from './composer.tsx'
 import {
   CannedDialog,
+  Composer,
   EncryptionBanner,
   FollowSignIn,
   LinkedConversations,
@@ -35,7 +35,11 @@ import {
   TypingTeammate,
   usePreload,
 } from './lazy-parts.ts'
-// The log loads later, but its styles must come before the pane's.
+// The composer and the log load later, but their styles must come before the pane's.
+import '../../ui/markdown.css'
+import './composer.css'
+import './email-composer.css'
+import '../../ui/format/format-bar.css'
 import '../../ui/message-log.css'
 import './log.css'
 import '../../ui/file-view.css'

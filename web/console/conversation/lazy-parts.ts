@@ -4,6 +4,7 @@ import { loadPinyin } from './suggest.ts'
 
 export const EmojiPicker = lazy(() => import('../../ui/emoji-picker.tsx').then(file => file.EmojiPicker))
 export const CannedDialog = lazy(() => import('./canned-dialog.tsx').then(file => file.CannedDialog))
+export const Composer = lazy(() => import('./composer.tsx').then(file => file.Composer))
 export const Log = lazy(() => import('./log.tsx').then(file => file.Log))
 export const NoteForm = lazy(() => import('./note-form.tsx').then(file => file.NoteForm))
 export const ReplyEmail = lazy(() => import('../reply-email/reply-email.tsx').then(file => file.ReplyEmail))

@@ -8,6 +8,7 @@ import '../../ui/tokens.css'
 import '../../ui/ui.css'
 import { loadConsoleTranslator } from '../../ui/console-words.ts'
 import { App } from '../app.tsx'
+import { Composer } from '../conversation/lazy-parts.ts'
 import { Desk } from '../desk/desk.ts'
 import { Lists } from '../desk/lists.ts'
 import { Screen } from '../screen.ts'
@@ -27,6 +28,8 @@ const node = new URL('..', location.href).href
 const pause = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
 
 async function show(state: State) {
+  // Some states type into the composer without waiting for it.
+  await Composer.preload()
   const site = new FakeSite()
   state.site(site)
   window.fetch = site.fetch as typeof fetch
