@@ -1,6 +1,7 @@
 //! Reduces a text to what a person reads, so that a condition does not depend on how it was typed or wrapped.
 //! Invariant: the only Unicode data is `folding.txt`, so every build gets the same result.
 
+use crate::limits::NAME_BYTES_MAX;
 use std::borrow::Cow;
 use std::sync::LazyLock;
 
@@ -22,15 +23,40 @@ struct Entry {
     rank: u8,
 }
 
+/// How a comparison reduces its texts.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Folding {
+    Lowercase,
+    Wording,
+}
+
+impl Folding {
+    /// Tests the reduced text. It allocates nothing for a text that is already reduced, or for a line of ASCII that fits
+    /// in a condition.
+    pub(super) fn test(self, text: &str, test: impl FnOnce(&str) -> bool) -> bool {
+        if text.len() <= NAME_BYTES_MAX && has_capitals(text) && is_plain_ascii(text) {
+            let mut buffer = [0_u8; NAME_BYTES_MAX];
+            let copy = &mut buffer[..text.len()];
+            copy.copy_from_slice(text.as_bytes());
+            copy.make_ascii_lowercase();
+            return test(std::str::from_utf8(copy).expect("ASCII is UTF-8"));
+        }
+        let reduced = match self {
+            Folding::Lowercase => lowercase(text),
+            Folding::Wording => wording(text),
+        };
+        test(reduced.as_ref())
+    }
+}
+
 /// The text in lower case, without accents and invisible characters, with plain quotes and hyphens, and with one space
 /// for each run of white space. Scripts that do not separate their words get no space, because a line can wrap anywhere
 /// in them.
 pub(crate) fn wording(text: &str) -> Cow<'_, str> {
-    if text.bytes().all(|byte| matches!(byte, b' '..=b'_' | b'a'..=b'~')) && !text.contains("  ") {
-        let has_capitals = text.bytes().any(|byte| byte.is_ascii_uppercase());
-        return if has_capitals { Cow::Owned(text.to_ascii_lowercase()) } else { Cow::Borrowed(text) };
+    if is_plain_ascii(text) {
+        return if has_capitals(text) { Cow::Owned(text.to_ascii_lowercase()) } else { Cow::Borrowed(text) };
     }
-    if text.chars().all(is_ideograph) {
+    if is_wording(text) {
         return Cow::Borrowed(text);
     }
     let mut out = String::with_capacity(text.len());
@@ -52,7 +78,29 @@ pub(crate) fn wording(text: &str) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
-pub(super) fn lowercase(text: &str) -> String {
+/// Whether only its capitals differ from its wording.
+fn is_plain_ascii(text: &str) -> bool {
+    text.bytes().all(|byte| matches!(byte, b' '..=b'_' | b'a'..=b'~')) && !text.contains("  ")
+}
+
+fn has_capitals(text: &str) -> bool {
+    text.bytes().any(|byte| byte.is_ascii_uppercase())
+}
+
+/// If it is true, the text is its own wording.
+fn is_wording(text: &str) -> bool {
+    let changes = |c: char| {
+        let is_replaced = c.is_ascii_uppercase() || matches!(c, '\u{ac00}'..='\u{d7a3}') || entry_of(c).is_some();
+        is_replaced || plain_form(c) != Some(c) || (c != ' ' && is_space(c))
+    };
+    let may_lose_spaces = text.contains("  ") || (text.contains(' ') && text.contains(is_unspaced));
+    !may_lose_spaces && !text.contains(changes)
+}
+
+fn lowercase(text: &str) -> Cow<'_, str> {
+    if !has_capitals(text) && text.chars().all(|c| entry_of(c).is_none()) {
+        return Cow::Borrowed(text);
+    }
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
         match entry_of(c) {
@@ -60,7 +108,7 @@ pub(super) fn lowercase(text: &str) -> String {
             None => out.push(c.to_ascii_lowercase()),
         }
     }
-    out
+    Cow::Owned(out)
 }
 
 /// Unicode's property `White_Space`.
@@ -164,6 +212,16 @@ mod tests {
             assert_eq!(String::from_iter(folded(&text)), crate::text::folded(&text), "{text:?}");
             assert_eq!(lowercase(&text), String::from_iter(crate::text::caseless(&text)), "{text:?}");
         }
+    }
+
+    #[test]
+    fn reduced_texts_are_not_copied() {
+        for text in ["cancel my order", "退款", "订单123", "где заказ"] {
+            assert!(matches!(wording(text), Cow::Borrowed(_)), "{text}");
+            assert!(matches!(lowercase(text), Cow::Borrowed(_)), "{text}");
+        }
+        assert_eq!(wording("订单 123"), "订单123");
+        assert!(Folding::Wording.test("VIP Order", |reduced| reduced == "vip order"));
     }
 
     #[test]

@@ -198,15 +198,14 @@ fn released_rule_matches(test: &Predicate, value: &str) -> bool {
 }
 
 #[test]
-fn rules_keep_their_results_and_urls_gain_only_other_spellings() {
+fn rules_keep_their_results() {
     let mut random = fastrand::Rng::with_seed(120);
-    for (pieces, is_exact) in [(&PLAIN[..], true), (&VARIED[..], false)] {
+    for pieces in [&PLAIN[..], &VARIED[..]] {
         for _ in 0..10_000 {
             let test = random_test(&mut random, pieces);
             let value = random_text(&mut random, pieces);
-            let before = released_rule_matches(&test, &value);
-            let now = meets(&test, &[value.as_str()]);
-            assert!(now == before || (now && !is_exact && is_url(&value)), "{test:?} {value:?}");
+            let now = holds(&test, [Value::with_exact_url(&value)]);
+            assert_eq!(now, released_rule_matches(&test, &value), "{test:?} {value:?}");
         }
     }
 }

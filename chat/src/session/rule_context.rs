@@ -109,7 +109,7 @@ impl RuleContext {
             let value = self.customer.disclosed.fact(&one.fact);
             // A withheld value would meet every negated condition.
             let is_withheld = one.test.is_negated() && value != self.customer.internal.fact(&one.fact);
-            !is_withheld && holds(&one.test, value.map(Value::of))
+            !is_withheld && holds(&one.test, value.map(Value::with_exact_url))
         })
     }
 
@@ -118,7 +118,7 @@ impl RuleContext {
             return is_open.is_none_or(|is_open| is_open == *wanted);
         }
         if !OWN_FACTS.contains(&fact.as_str()) {
-            return holds(test, self.customer.internal.fact(fact).map(Value::of));
+            return holds(test, self.customer.internal.fact(fact).map(Value::with_exact_url));
         }
         let own = self.own_facts.iter().filter(|(name, _)| *name == fact.as_str());
         let mut own = own.map(|(_, value)| Value::Wording(value)).peekable();

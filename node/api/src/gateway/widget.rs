@@ -198,7 +198,7 @@ fn bots_on_duty(app: &App, bots: &Bots, site: SiteId, open: bool) -> Result<Vec<
     Ok(bots.bots_of(&bots.site(site)).iter().filter_map(|bot| bot.candidate(Some(&desk))).collect())
 }
 
-/// Whether a bot would answer a visitor, if the request names their page. A condition on another fact is not met.
+/// Whether a bot would answer a visitor, if the request names their page. Other facts count as missing.
 fn has_bot_for(app: &App, bots: &Bots, site: SiteId, open: bool, query: &str) -> Option<bool> {
     let WidgetQuery { page, language } = Query::<WidgetQuery>::from_query(query).ok()?.into_inner();
     let mut facts = vec![("page".to_owned(), without_secrets(&page?))];

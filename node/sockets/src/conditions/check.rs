@@ -29,7 +29,9 @@ pub fn check(
     if when == stored {
         return Ok(());
     }
-    if when.iter().flat_map(ConditionView::alternatives).count() > FACTS_MAX {
+    // A trigger that an earlier release stored can have more.
+    let count_max = if usage == FactUse::Triggers { FACTS_MAX.max(stored.len()) } else { FACTS_MAX };
+    if when.iter().flat_map(ConditionView::alternatives).count() > count_max {
         return Err(Problem::refused(format!("{field}: use at most 32 conditions, including those in groups")));
     }
     let is_stored = |one: &ConditionView| stored.iter().flat_map(ConditionView::alternatives).any(|known| known == one);
@@ -195,5 +197,7 @@ mod tests {
         let stored = parse(&json!([{ "fact": "visit.source", "contains": "" }]));
         let when = [stored.clone(), parse(&json!([{ "fact": "page", "contains": "a" }]))].concat();
         assert!(check("when", &when, &stored, Routes, 6).is_ok() && check("when", &when, &[], Routes, 6).is_err());
+        let long = parse(&json!(vec![json!({ "fact": "attribute.a", "is": ["b"] }); 40]));
+        assert!(check("when", &long[1..], &long, Triggers, 6).is_ok());
     }
 }

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::fmt;
 
-const ATTRIBUTE_PREFIX: &str = "attribute.";
+pub(super) const ATTRIBUTE_PREFIX: &str = "attribute.";
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -83,7 +83,10 @@ impl EarlierWhen {
         let is = |wanted: Option<bool>| wanted.map(|wanted| Predicate::Is(vec![wanted.to_string()]));
         // `*` also matched a visit without a referrer.
         let needs_referrer = !self.referrer.iter().any(|pattern| pattern.bytes().all(|byte| byte == b'*'));
-        let languages: Vec<String> = self.language.iter().flat_map(|tag| [tag.clone(), format!("{tag}-*")]).collect();
+        // In a language, `*` was an ordinary character, so it must not become a pattern.
+        let tags = self.language.iter().filter(|tag| !tag.contains('*'));
+        let languages: Vec<String> = tags.flat_map(|tag| [tag.clone(), format!("{tag}-*")]).collect();
+        let one_of = |all: &[String]| (!all.is_empty()).then(|| Predicate::Is(all.to_vec()));
         let fixed = [
             ("page", patterns(&self.page)),
             (REFERRER, patterns(&self.referrer).filter(|_| needs_referrer)),
@@ -92,8 +95,8 @@ impl EarlierWhen {
             (SCROLL, at_least(self.scroll.map(u64::from))),
             (VISITS, at_least(self.visits_min)),
             (VISITS, self.visits_max.map(|max| Predicate::AtMost(max.to_string()))),
-            ("language", patterns(&languages)),
-            ("country", (!self.country.is_empty()).then(|| Predicate::Is(self.country.clone()))),
+            ("language", patterns(&languages).or_else(|| one_of(&self.language))),
+            ("country", one_of(&self.country)),
             (IDENTIFIED, is(self.identified)),
             (ONLINE, is(self.online)),
             (HOURS, self.open.map(Predicate::Open)),
@@ -125,6 +128,7 @@ impl EarlierWhen {
             SCROLL => self.scroll = min.and_then(|min| min.try_into().ok()),
             VISITS if min.is_some() => self.visits_min = min,
             VISITS => self.visits_max = one.at_most.as_ref().and_then(serde_json::Number::as_u64),
+            "language" if one.is.is_some() => self.language = values,
             "language" => self.language = values.into_iter().step_by(2).collect(),
             "country" => self.country = values,
             IDENTIFIED => self.identified = first.parse().ok(),
@@ -159,9 +163,19 @@ mod tests {
         "https://xn--mller-kva.example/shoes?utm_source=ads&utm_source=mail",
         "cart?step=2",
     ];
-    const PATTERNS: [&str; 8] =
-        ["*", "*/shoes", "*/shoes/*", "https://A.example", "*/鞋", "https://müller.example/*", "*ads*", "cart"];
-    const VALUES: [&str; 3] = ["pro", "free", "https://Crm.example"];
+    const PATTERNS: [&str; 10] = [
+        "*",
+        "*/shoes",
+        "*/Shoes",
+        "* ",
+        "*/shoes/*",
+        "https://A.example",
+        "*/鞋",
+        "https://müller.example/*",
+        "*ads*",
+        "cart",
+    ];
+    const VALUES: [&str; 5] = ["pro", "Pro", "pro ", "https://Crm.example", "https://crm.example/"];
 
     fn is_pattern_match(text: &str, pattern: &str) -> bool {
         let Some((first, rest)) = pattern.split_once('*') else { return text == pattern };
@@ -230,14 +244,14 @@ mod tests {
         EarlierWhen {
             page: list(random, &PATTERNS),
             referrer: list(random, &PATTERNS),
-            campaign: entry(random, &["utm_source", "scroll"], &["*", "ma*", "ads"]),
+            campaign: entry(random, &["utm_source", "scroll"], &["*", "ma*", "Mail", "ads"]),
             page_s: sometimes(random, |random| Some(random.u32(..100))),
             site_s: sometimes(random, |random| Some(random.u32(..100))),
             scroll: sometimes(random, |random| Some(random.u8(..100))),
             visits_min: sometimes(random, |random| Some(random.u64(..4))),
             visits_max: sometimes(random, |random| Some(random.u64(..4))),
-            language: list(random, &["d", "DE", "de-ch", "fr"]),
-            country: list(random, &["nz", "DE"]),
+            language: list(random, &["d", "DE", "de-ch", "fr", "*", "d*"]),
+            country: list(random, &["nz", "NZ ", "DE"]),
             attributes: entry(random, &["plan", "tier"], &VALUES),
             identified: sometimes(random, |random| Some(random.bool())),
             online: sometimes(random, |random| Some(random.bool())),

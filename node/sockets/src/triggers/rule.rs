@@ -2,12 +2,12 @@
 //! Invariant: conditions that only the visitor's page can check (time, scrolling) are left to the page. All others are
 //! checked here.
 
-use super::earlier;
+use super::earlier::{self, ATTRIBUTE_PREFIX};
 use crate::calls::sessions::FactView;
 use crate::conditions::facts::{
     CAMPAIGN_PREFIX, IDENTIFIED, ONLINE, PAGE_S, REFERRER, SCROLL, SITE_S, VISIT_PREFIX, VISITS,
 };
-use crate::conditions::{ConditionView, normalize_host, normalized};
+use crate::conditions::{ConditionView, normalize_host, to_conditions};
 use crate::connection::VisitHistory;
 use chat::conditions::{Value, all_hold, holds};
 use cluster::node::UPGRADE_PENDING_TEXT;
@@ -137,7 +137,7 @@ impl Rule {
     pub fn fits(&self, page: &Page<'_>, visitor: Option<&VisitorData<'_>>) -> bool {
         self.enabled
             && !page.visit.trail.is_empty()
-            && normalized(&self.when).is_some_and(|when| all_hold(&when, |one| self.is_met(one, page, visitor)))
+            && to_conditions(&self.when).is_some_and(|when| all_hold(&when, |one| self.is_met(one, page, visitor)))
     }
 
     fn is_met(&self, Condition { fact, test }: &Condition, page: &Page<'_>, visitor: Option<&VisitorData<'_>>) -> bool {
@@ -160,15 +160,12 @@ impl Rule {
             }
             (_, None) => return true,
             ("channel", Some(visitor)) => Some(visitor.channel.name().to_owned()),
-            (name, Some(visitor)) => match name.strip_prefix("attribute.") {
+            (name, Some(visitor)) => match name.strip_prefix(ATTRIBUTE_PREFIX) {
                 Some(attribute) => visitor.attributes.get(attribute).cloned(),
                 None => visitor.facts.iter().find(|known| known.name == name).map(|known| known.value.clone()),
             },
         };
-        let value = value.as_deref().map(normalize_host);
-        // An app can report a page that does not look like a URL.
-        let is_url = fact == "page" || fact == REFERRER;
-        holds(test, value.as_deref().map(|text| if is_url { Value::Url(text) } else { Value::of(text) }))
+        meets(fact, test, value.as_deref())
     }
 
     /// The conditions that the page has to check.
@@ -196,6 +193,24 @@ impl Availability {
     }
 }
 
+/// Compares each fact as triggers always have, because a looser comparison would show stored ones to more visitors.
+fn meets(fact: &str, test: &Predicate, value: Option<&str>) -> bool {
+    if fact == "language" || fact == "country" {
+        return holds(test, value.map(Value::Code));
+    }
+    if fact.starts_with(ATTRIBUTE_PREFIX) || fact.starts_with(CAMPAIGN_PREFIX) {
+        return holds(test, value.map(Value::Exact));
+    }
+    let mut condition = ConditionView::new(fact, test.clone());
+    condition.normalize_hosts();
+    let normalized = value.map(normalize_host);
+    // An app can report a page that does not look like a URL.
+    let is_url = fact == "page" || fact == REFERRER;
+    let value =
+        normalized.as_deref().map(|text| if is_url { Value::ExactUrl(text) } else { Value::with_exact_url(text) });
+    condition.predicate().is_some_and(|test| holds(&test, value))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -219,7 +234,8 @@ mod tests {
         let is_free = json!({ "fact": "attribute.plan", "is": ["free"] });
         for (condition, expected) in [
             (json!({ "fact": "page", "matches": ["https://Müller.example/鞋"] }), [true, true]),
-            (json!({ "fact": "visit.campaign.utm_source", "contains": "MAIL" }), [true, true]),
+            (json!({ "fact": "visit.campaign.utm_source", "contains": "mail" }), [true, true]),
+            (json!({ "fact": "visit.campaign.utm_source", "matches": ["Mail"] }), [false, false]),
             (json!({ "fact": "visit.referrer", "is_set": true }), [false, false]),
             (json!({ "fact": "visit.count", "at_most": 2 }), [false, false]),
             (json!({ "fact": "visit.page_s", "at_least": 20 }), [true, true]),
