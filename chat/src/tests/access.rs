@@ -23,6 +23,7 @@ fn readers_of(site: SiteId) -> [Reader; 5] {
 fn with_a_message() -> World {
     let mut world = World::single_shard();
     world.apply(Command::SetShardVersion { version: 2 });
+    world.checkpoint();
     world.apply(open(1));
     world.apply(say(1, Party::Visitor, 1, "hello"));
     world

@@ -394,19 +394,21 @@ fn history_page(
 
 /// Reads the history of a session that a sign-in has linked to `own`. `own` is `None` for an unverified visitor, who
 /// might be impersonating that customer. A refusal is final: the widget then deletes its copy.
+#[expect(clippy::disallowed_methods, reason = "it reads the link to `own`, which decides whether anything is shown")]
 fn earlier_history(socket: &Arc<Socket>, id: u64, own: Option<SessionId>, earlier: SessionId, read: ConversationRead) {
     let hub = socket.hub.clone();
     forward_to_target(socket, id, Target::Session(earlier), move |_, shard| async move {
         let own = own.ok_or(ShardReply::Refused(Refused::NotYours))?;
         // The page comes first, because only this call distinguishes a missing session from a missing leader.
-        let reader = Reader::visitor(own);
-        let page = match hub.read_shard(shard, reader, read).await {
+        let page = match hub.read_shard(shard, Reader::visitor(own), read).await {
             page @ ShardReply::History { .. } => page,
             ShardReply::Refused(Refused::UnknownSession) => return Err(ShardReply::Refused(Refused::NotYours)),
             other => return Err(other),
         };
         let node = hub.node().ok_or(ShardReply::Unknown)?;
-        let view = ask_leader(&node, shard, &SessionRequest::new(reader, earlier)).await.ok_or(ShardReply::Unknown)?;
+        // In version 6, the page has passed no decision. A refusal of this request would look like a missing leader.
+        let request = SessionRequest::new(Reader::system(None), earlier);
+        let view = ask_leader(&node, shard, &request).await.ok_or(ShardReply::Unknown)?;
         if view.merged_into != Some(own) {
             return Err(ShardReply::Refused(Refused::NotYours));
         }

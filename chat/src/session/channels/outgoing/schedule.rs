@@ -2,6 +2,7 @@
 //! Invariant: a site's delays are applied here and never stored, so a changed setting needs no log entry.
 
 use super::index::{Due, FIRST_CHECK_MS, due_of};
+use crate::access::Guarded;
 use crate::apply::Shard;
 use crate::limits::GIVE_UP_MS;
 use crate::outcome::ApplyError;
@@ -207,9 +208,7 @@ impl Shard {
         let site = reader.site();
         let mut all: Vec<(u64, Email)> = Vec::new();
         for (session, queue) in self.work.email_queues.all().filter(|(_, queue)| queue.site == site) {
-            if self.seen_by(reader).is_hidden(rows, session)? {
-                continue;
-            }
+            let Some(queue) = Guarded::listed(queue.site, queue).open(&reader) else { continue };
             for email in &queue.emails {
                 // The caller knows the site's delay, and adds it to this time.
                 let since_ms = if email.due_ms == 0 { email.queued_ms } else { email.failing_since_ms };
