@@ -57,6 +57,7 @@ impl Shard {
         self.read_cache.summaries.end_checkpoint();
         for (id, session) in self.sessions.unwritten() {
             self.read_cache.search_facets.update(*id, session);
+            self.read_cache.times.remove(*id);
         }
         self.read_cache.sessions.clear();
         // A backfill adds rows that are not among the checkpoint's changes.

@@ -15,6 +15,7 @@ pub(crate) mod rows;
 mod search_facets;
 mod search_filter;
 pub(crate) mod session_scan;
+mod session_times;
 pub(crate) mod side_rows;
 pub(crate) mod state_hash;
 mod table_rows;

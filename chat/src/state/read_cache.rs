@@ -7,10 +7,12 @@ use crate::site::changes::ChangeCounts;
 use crate::site::lists::ListSummaries;
 use crate::state::loaded_sessions::LoadedSessions;
 use crate::state::search_facets::SearchFacets;
+use crate::state::session_times::SessionTimes;
 
 #[derive(Default)]
 pub(crate) struct ReadCache {
     pub sessions: LoadedSessions,
+    pub times: SessionTimes,
     pub open_rows: OpenRows,
     pub summaries: Summaries,
     pub search_facets: SearchFacets,

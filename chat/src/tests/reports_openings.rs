@@ -3,9 +3,9 @@
 use super::continuation::mark;
 use super::reports::{act, agent, all, between, hourly_sums};
 use super::reports_drilldown::assert_lists_match_figures;
-use super::reports_sla::{ANN, VISITOR, site};
+use super::reports_sla::{ANN, MINUTE_MS, VISITOR, site};
 use super::world::*;
-use proto::ids::{AgentId, TeamId, VisitorId};
+use proto::ids::{AgentId, SiteId, TeamId, VisitorId};
 use proto::log::command::{Command, Party};
 use proto::model::action::Act;
 use proto::model::desk::TeamRules;
@@ -133,6 +133,20 @@ fn erased_session_has_no_time_for_the_customers_timeline() {
     assert_eq!(last_ms(&world), Some(customer.last_ms));
     world.play(true, [(3, super::directory::erase(1))]);
     assert_eq!(last_ms(&world), None);
+}
+
+#[test]
+fn remembered_time_of_a_session_follows_its_changes() {
+    let mut world = site(7);
+    let last_ms = |world: &World, site: SiteId| world.shard.customer_last_ms(&world.rows, site, session(1)).unwrap();
+    assert_eq!(last_ms(&world, SITE), None);
+    for minute in 1..=3 {
+        world.play(false, [(minute, say(1, VISITOR, minute, "hello"))]);
+        assert_eq!(last_ms(&world, SITE), Some(minute * MINUTE_MS));
+        world.checkpoint_and_evict();
+        assert_eq!(last_ms(&world, SITE), Some(minute * MINUTE_MS));
+        assert_eq!(last_ms(&world, SiteId(SITE.0 + 1)), None);
+    }
 }
 
 #[test]

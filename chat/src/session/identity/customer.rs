@@ -7,10 +7,8 @@ use crate::earlier::OldFeature;
 use crate::limits::ATTRIBUTES_MAX;
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::identity::merge::EMAIL;
-use crate::session::log::event_log::Log;
 use crate::session::{self, Session};
-use crate::state::keys;
-use crate::state::rows::{Rows, SessionRow};
+use crate::state::rows::Rows;
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{DetailName, EventBody, Party};
 use proto::model::action::{Act, Whose};
@@ -64,18 +62,12 @@ impl Shard {
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn customer_last_ms(&self, rows: &dyn Rows, site: SiteId, id: SessionId) -> Result<Option<u64>, ApplyError> {
-        let is_listed = |row: &SessionRow| row.site == site && row.conversations > 0;
-        // A panel asks this of all of a customer's sessions, and a whole session takes four times as many rows.
-        if self.sessions.peek(&id).is_none()
-            && let Some(bytes) = rows.get(&keys::session(id))?
-            && let row @ SessionRow { erased: 0, .. } = Session::decode_row(&bytes)?
-        {
-            let last_ms = Log::load(rows, id, row.head, row.block_first)?.last_ms();
-            return Ok(is_listed(&row).then_some(last_ms));
-        }
-        let last_ms =
-            |session: &Session| (is_listed(session) && !session.is_erased_entirely()).then(|| session.log.last_ms());
-        Ok(self.with_session(rows, id, last_ms)?.flatten())
+        let time_of = |session: &Session| {
+            (session.conversations > 0 && !session.is_erased_entirely()).then(|| (session.site, session.log.last_ms()))
+        };
+        let read = || self.with_session(rows, id, time_of).map(Option::flatten);
+        let time = if self.sessions.peek(&id).is_some() { read() } else { self.read_cache.times.get(id, read) }?;
+        Ok(time.filter(|(own, _)| *own == site).map(|(_, last_ms)| last_ms))
     }
 
     pub(crate) fn change_customer(
