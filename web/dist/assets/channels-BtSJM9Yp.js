@@ -1,1 +1,0 @@
-var e=[`wechat`,`wecom`,`feishu`,`telegram`,`whatsapp`,`email`,`api`],t=[`web`,`app`,...e],n=t=>e.some(e=>e===t);export{e as n,n as r,t};

@@ -1,0 +1,1 @@
+var e=[`wechat`,`wecom`,`feishu`,`telegram`,`whatsapp`,`email`,`api`],t=[`web`,`app`,...e],n=t=>e.some(e=>e===t),r=e=>t.some(t=>t===e);export{n as i,e as n,r,t};

@@ -1,0 +1,1 @@
+import{Q as e,Y as t,ot as n,p as r,st as i}from"./admin-C1llZ8jw.js";function a(){let a=t(),o=e(),s=`${o.api.nodes[0]??``}help/${encodeURIComponent(o.account.site)}`;return i(`a`,{class:`btn small`,href:s,target:`_blank`,rel:`noopener noreferrer`,children:[i(n,{path:r,size:14}),a(`help_center.open`)]})}export{a as t};

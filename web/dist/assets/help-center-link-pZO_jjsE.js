@@ -1,1 +1,0 @@
-import{X as e,at as t,f as n,it as r,q as i}from"./admin-BBo25xdO.js";function a(){let a=i(),o=e(),s=`${o.api.nodes[0]??``}help/${encodeURIComponent(o.account.site)}`;return t(`a`,{class:`btn small`,href:s,target:`_blank`,rel:`noopener noreferrer`,children:[t(r,{path:n,size:14}),a(`help_center.open`)]})}export{a as t};

@@ -1,1 +1,0 @@
-import{Jr as e,gn as t,jr as n}from"./console-lpPyFn6n.js";function r({text:r,query:i}){let[a,o,s]=t(r,i)??[r];return n(e,{children:[a,o&&n(`mark`,{children:o}),s]})}export{r as t};

@@ -1,0 +1,1 @@
+var e=(e,t,n)=>n-e.at<t*6e4,t=e=>(e.delivery===`delivered`||e.delivery===`read`)&&!e.isRecalled,n=(n,r=Date.now())=>!n.encryption&&t(n)&&e(n,15,r),r=(n,r=Date.now())=>t(n)&&e(n,2,r);export{r as n,n as t};

@@ -1,1 +1,0 @@
-import{n as e,r as t}from"./text-BtJSYS6I.js";var n=80;function r(r,i,a){return t(e(r?.name??r?.email??``),n)||a(`inbox.visitor`,{id:i.slice(0,4).toUpperCase()})}export{r as t};

@@ -1,1 +1,0 @@
-import{jr as e,yn as t}from"./console-lpPyFn6n.js";function n({title:n,text:r,button:i,onClick:a}){return e(t,{title:n,fields:[],submitLabel:i,onSubmit:async()=>a(),explain:()=>({text:``}),children:e(`p`,{role:`alert`,children:r})})}export{n as t};

@@ -1,1 +1,0 @@
-import{t as e}from"./modal-DNy7NsJi.js";import{t}from"./picker-CHejPYXn.js";import{Gt as n,jr as r}from"./console-lpPyFn6n.js";function i(e){let i=n(),a=e=>{let t=i.state.dialog;e.pick(),!e.staysOpen&&i.state.dialog===t&&i.open(null)};return r(t,{...e,onPick:a,onClose:()=>i.open(null)})}function a(t){let i=n();return r(e,{...t,onClose:()=>i.open(null)})}export{i as n,a as t};

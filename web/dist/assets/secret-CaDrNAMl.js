@@ -1,0 +1,1 @@
+import{t as e}from"./code-Dpc6qji9.js";import{t}from"./sheet-BE16Izr3.js";import{Y as n,st as r}from"./admin-C1llZ8jw.js";function i({title:i,description:a,secret:o,onClose:s}){let c=n();return r(t,{title:c(i),onClose:s,children:[r(`p`,{children:c(a)}),r(e,{text:o,label:c(i)}),r(`p`,{class:`hint`,children:c(`common.shown_once`)})]})}export{i as t};

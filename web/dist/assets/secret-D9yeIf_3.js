@@ -1,1 +1,0 @@
-import{t as e}from"./code-Ca3jaD_z.js";import{t}from"./sheet-Dp_CZ27l.js";import{at as n,q as r}from"./admin-BBo25xdO.js";function i({title:i,description:a,secret:o,onClose:s}){let c=r();return n(t,{title:c(i),onClose:s,children:[n(`p`,{children:c(a)}),n(e,{text:o,label:c(i)}),n(`p`,{class:`hint`,children:c(`common.shown_once`)})]})}export{i as t};

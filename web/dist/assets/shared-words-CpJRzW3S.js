@@ -1,1 +1,0 @@
-import{ut as e}from"./admin-BBo25xdO.js";var t=()=>e();export{t};

@@ -1,0 +1,1 @@
+import{ft as e}from"./admin-C1llZ8jw.js";var t=()=>e();export{t};

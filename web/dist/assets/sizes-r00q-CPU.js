@@ -1,0 +1,1 @@
+var e=new TextEncoder,t=t=>e.encode(t).length;function n(e,t){let n=e>=1e6,r=n?e/1e6:Math.max(1,e/1e3);return new Intl.NumberFormat(t,{style:`unit`,unit:n?`megabyte`:`kilobyte`,maximumFractionDigits:n&&r<100?1:0}).format(r)}var r=e=>/\.([a-z0-9]{1,5})$/i.exec(e)?.[1]?.toUpperCase()??``;export{r as n,n as r,t};

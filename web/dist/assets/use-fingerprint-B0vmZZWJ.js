@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./admin-CBTDSW94.css"])))=>i.map(i=>d[i]);
-import{St as e,X as t,Y as n,st as r,xt as i}from"./admin-BBo25xdO.js";function a(){let a=t(),o=n(`end-to-end`).value,s=o?.enabled&&crypto.subtle?o.signing_key:void 0,[c,l]=i();return e(()=>{s&&r(()=>import(`./keys-BUsi1rHB.js`).then(e=>e.trustedFingerprint(a,s)),__vite__mapDeps([0]),import.meta.url).then(l)},[a,s]),s?c:void 0}export{a as t};

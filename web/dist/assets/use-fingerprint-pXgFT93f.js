@@ -1,0 +1,2 @@
+const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./admin-DTGF7Ltx.css"])))=>i.map(i=>d[i]);
+import{Ct as e,Q as t,Z as n,lt as r,wt as i}from"./admin-C1llZ8jw.js";function a(){let a=t(),o=n(`end-to-end`).value,s=o?.enabled&&crypto.subtle?o.signing_key:void 0,[c,l]=e();return i(()=>{s&&r(()=>import(`./keys-VF_y8S2r.js`).then(e=>e.trustedFingerprint(a,s)),__vite__mapDeps([0]),import.meta.url).then(l)},[a,s]),s?c:void 0}export{a as t};

@@ -1,1 +1,0 @@
-import{Er as e,Rr as t,zr as n}from"./console-lpPyFn6n.js";var r=3e3;function i(i,a,o=0){let[s,c]=t(null);return n(()=>{if(i===null)return;let t=!0,n=()=>a().then(e=>t&&c({key:i,value:e}),a=>{t&&(c({key:i,value:null}),e(a)&&(s=setTimeout(n,r)))}),s=setTimeout(n,o);return()=>{t=!1,clearTimeout(s)}},[i]),s?.key===i?s?.value:void 0}export{i as t};

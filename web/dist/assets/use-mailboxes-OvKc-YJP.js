@@ -1,1 +1,0 @@
-import{Y as e}from"./admin-BBo25xdO.js";function t(){let t=e(`inbox/counts?summary=true&max_age_ms=1000`).value?.mailboxes;return t&&new Map(t.map(({mailbox:e,title:t})=>[e,t]))}export{t};

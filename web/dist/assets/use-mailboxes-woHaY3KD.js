@@ -1,0 +1,1 @@
+import{Z as e}from"./admin-C1llZ8jw.js";function t(){let t=e(`inbox/counts?summary=true&max_age_ms=1000`).value?.mailboxes;return t&&new Map(t.map(({mailbox:e,title:t})=>[e,t]))}export{t};

@@ -1,0 +1,1 @@
+import{J as e,ot as t,st as n}from"./admin-C1llZ8jw.js";function r({children:r}){return n(`p`,{class:`warning`,children:[n(t,{path:e,size:16}),n(`span`,{children:r})]})}function i({texts:e}){return n(`div`,{class:`warnings`,"aria-live":`polite`,children:e.map((e,t)=>n(r,{children:e},t))})}export{i as n,r as t};

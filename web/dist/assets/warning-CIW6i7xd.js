@@ -1,1 +1,0 @@
-import{K as e,at as t,it as n}from"./admin-BBo25xdO.js";function r({children:r}){return t(`p`,{class:`warning`,children:[t(n,{path:e,size:16}),t(`span`,{children:r})]})}function i({texts:e}){return t(`div`,{class:`warnings`,"aria-live":`polite`,children:e.map((e,n)=>t(r,{children:e},n))})}export{i as n,r as t};

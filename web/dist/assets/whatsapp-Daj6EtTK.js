@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./console-JBTho23e.css","./template-dialog-D7K2SA0O.css"])))=>i.map(i=>d[i]);
-import{Ar as e,Cr as t,Gt as n,Rr as r,Ut as i,zr as a}from"./console-lpPyFn6n.js";var o=e(()=>t(()=>import(`./template-dialog-eMSyGbAn.js`).then(e=>e.TemplateDialog),__vite__mapDeps([0,1]),import.meta.url));function s(){let{api:e}=n().desk,t=i().me.role===`viewer`,[o,s]=r([]);return a(()=>{t||e.get(`whatsapp-numbers`).then(e=>s(e.numbers),()=>{})},[e,t]),o}export{s as n,o as t};

@@ -1,0 +1,1 @@
+import{t as e}from"./page-words-SL8nf57i.js";import{n as t,t as n}from"./admin-sign-in-zh-CN-CcI06tY0.js";var r=e(t,n),i=(e,t,n,r)=>r.length>0?e(`teammate.revoke_keys`,{warning:t,name:n,keys:r.join(`, `)}):t;export{i as n,r as t};
