@@ -41,14 +41,14 @@ const ROWS = 9
 const connect = (shop: Shop): Step => ({ prepare: () => shop.page.goto('about:blank'), run: () => shop.connect() })
 
 /** Opens a ticket that this console has not loaded. */
-const openTicket = (shop: Shop, nth: number): Step => ({
-  prepare: async () => {
-    if (nth % ROWS > 0) return
+async function openTicket(shop: Shop, nth: number): Promise<Step> {
+  if (nth % ROWS === 0) {
     await shop.reconnect()
     await shop.show('Queue')
-  },
-  run: () => shop.open('Queue', 1 + (nth % ROWS)),
-})
+  }
+  await shop.meter.waitForQuiet()
+  return { prepare: async () => {}, run: await shop.aimAt('Queue', 1 + (nth % ROWS)) }
+}
 
 /** Prepares a text in one of the agent's own tickets, and sends it with `send`. */
 const compose = (shop: Shop, nth: number, send: (text: string) => Promise<unknown>): Step => {
@@ -58,7 +58,8 @@ const compose = (shop: Shop, nth: number, send: (text: string) => Promise<unknow
       await shop.show('Your inbox')
       // The inbox can sort its rows again until it has loaded.
       await shop.meter.waitForQuiet()
-      await shop.open('Your inbox', nth % ROWS)
+      const open = await shop.aimAt('Your inbox', nth % ROWS)
+      await open()
     },
     run: async () => {
       await replyField(shop.page).fill(text)

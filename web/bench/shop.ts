@@ -126,12 +126,20 @@ export class Shop {
     return rows.filter({ hasText: /Order \d+:/ }).nth(nth)
   }
 
-  /** Clicks a row, and waits until the ticket's last email is readable. */
-  async open(view: View, nth: number): Promise<void> {
+  /**
+   * Finds a row. The returned function clicks it, and waits until the ticket's last email is readable. It uses the mouse,
+   * because a locator's checks before its click take several frames that no user waits for.
+   */
+  async aimAt(view: View, nth: number): Promise<() => Promise<void>> {
     const row = this.row(view, nth)
     const [, number] = /Order (\d+):/.exec(await row.innerText()) ?? []
-    await row.click()
-    await this.waitForEmail(`Parcel ${number}:`)
+    await row.scrollIntoViewIfNeeded()
+    const box = await row.boundingBox()
+    if (!box) throw new Error(`${row} is not shown`)
+    return async () => {
+      await this.page.mouse.click(box.x + box.width / 2, box.y + box.height / 2)
+      await this.waitForEmail(`Parcel ${number}:`)
+    }
   }
 
   waitForEmail(text: string): Promise<void> {
