@@ -112,7 +112,9 @@ impl Site {
             "bots_test" => "demo-shop".to_owned(),
             // Use a separate plug-in, because `main` gets the same texts as secret names, which responses include.
             _ if field.name() == "plugins_set body secrets{value}" => "vault".to_owned(),
-            "actions_set" | "actions_test" | "experiments_set" | "plugins_set" | "sources_set" => "main".to_owned(),
+            // Likewise, a test's response has the names of its action's results.
+            "actions_test" => "probe".to_owned(),
+            "actions_set" | "experiments_set" | "plugins_set" | "sources_set" => "main".to_owned(),
             "channels_authorize" | "channels_publish_menu" | "channels_test" => "app".to_owned(),
             "mailboxes_open" => "support".to_owned(),
             _ => name,
@@ -398,6 +400,7 @@ async fn every_bot_text_is_stored_unchanged_or_refused() -> anyhow::Result<()> {
         ("/v1/connectors/main", json!({ "url": site.llm.url(), "model": "small", "assist": true })),
         ("/v1/knowledge-sources/main", json!({ "url": site.llm.url(), "on": false })),
         ("/v1/bot-actions/main", json!({ "url": site.llm.url() + "/{{identity.user}}" })),
+        ("/v1/bot-actions/probe", json!({ "url": site.llm.url() + "/{{identity.user}}" })),
         ("/v1/webhooks/custom", json!({ "url": site.listener.url(), "kinds": ["question"] })),
         ("/v1/bots/custom", json!({ "webhook": true, "answer_s": 300 })),
         ("/v1/channel-accounts/app", channels::api_account(&site.llm.url())),

@@ -406,7 +406,12 @@ fn customer_bodies(operation: &str, at: &Target) -> Vec<Value> {
         json!({ "name": "Mia", "email": "mia@home.example", "phone": "123", "attributes": { "plan": "pro" } });
     let new = [details.clone(), json!({ "user": "u1", "clear": ["plan"] }), json!({ "session": at.session })];
     match operation {
-        "customers_set" => vec![details],
+        // With a shared address, the session would join another customer, whose details take precedence.
+        "customers_set" => {
+            let mut own = details;
+            own["email"] = json!(format!("{}@home.example", at.name));
+            vec![own]
+        }
         "customers_add" => new.into(),
         "customers_import" => new.map(|one| json!({ "customers": [one] })).into(),
         "customers_link" => vec![json!({ "parent": at.session })],
