@@ -275,8 +275,7 @@ export class Screen extends Observable<ScreenState> {
   /** Sends the conversation's request first, so that the pane renders while it is under way. */
   #request(session: string) {
     const conversation = this.desk.conversation(session)
-    conversation.pane.expectRender(this.desk.state.hasSla)
-    void conversation.open()
+    void conversation.pane.watchUntil(conversation.open(), this.desk.state.hasSla)
   }
 
   /** Shows the session in which the open chat continues. An open dialog stays, and acts on that session. */

@@ -189,6 +189,17 @@ test('a click sends the one request for a conversation before its pane renders',
   expect(pane.values.ticket?.ticket.number).toBe(7)
 })
 
+test('a part that is hidden and shown again during its request is loaded', async () => {
+  const conversation = desk.conversation('s1')
+  const hide = conversation.pane.watch('customer')
+  void conversation.open()
+  await advanceTime(0)
+  hide()
+  conversation.pane.watch('customer')
+  await advanceTime(1000)
+  expect(conversation.pane.values.customer).toEqual({ scope: 'session' })
+})
+
 test('a chat that is opened later loads its parts again', async () => {
   const { pane } = await assignChat()
   await advanceTime(4000)

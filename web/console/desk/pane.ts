@@ -116,10 +116,12 @@ export class Pane {
     }
   }
 
-  /** Adds the parts that the next render will watch to the conversation's next request. */
-  expectRender(hasSla: boolean): void {
+  /** Watches the parts of a pane that has not rendered yet, until `loaded` settles. */
+  async watchUntil(loaded: Promise<void>, hasSla: boolean): Promise<void> {
     const parts = (Object.keys(RULES) as Part[]).filter(part => hasSla || part !== 'sla')
-    for (const part of parts) setTimeout(this.watch(part))
+    const stops = parts.map(part => this.watch(part))
+    await loaded
+    for (const stop of stops) setTimeout(stop)
   }
 
   /** Adds the parts of a new row to the conversation's next request, so that the list needs none of its own. */
@@ -169,7 +171,7 @@ export class Pane {
   async #load(parts: readonly Part[], apply?: (response: PaneResponse) => Promise<void>): Promise<PaneResponse> {
     const request = ++this.#requests
     const { session, head, state } = this.#source
-    this.#recordKeys(parts)
+    this.#recordKeys(parts, request)
     const include = apply ? `${['conversation', ...parts]}&after=${head ?? 0}` : parts
     try {
       const response = await fetchPane(this.#api, `conversations/${session}/pane?include=${include}`)
@@ -179,7 +181,7 @@ export class Pane {
       }
       await apply?.(response)
       // The parts are as new as the conversation, unless the socket has delivered more.
-      if (apply && (this.#source.head ?? 0) === response.conversation.head) this.#recordKeys(parts)
+      if (apply && (this.#source.head ?? 0) === response.conversation.head) this.#recordKeys(parts, request)
       for (const part of parts) {
         if (response.missing.includes(part)) this.#reloadLater(part, apply ? 0 : RETRY_MS)
         else this.#show(part, response, request)
@@ -210,8 +212,10 @@ export class Pane {
     watch.timer = setTimeout(reload, ms)
   }
 
-  #recordKeys(parts: readonly Part[]) {
-    for (const [part, watch] of this.#watches) if (parts.includes(part)) watch.key = this.#keyOf(part)
+  /** A watch that began after the request does not show its response, so it stays stale. */
+  #recordKeys(parts: readonly Part[], request: number) {
+    for (const [part, watch] of this.#watches)
+      if (parts.includes(part) && watch.shown < request) watch.key = this.#keyOf(part)
   }
 
   /** Undefined if the conversation has no such part. Until its view has loaded, it may have any. */
