@@ -57,9 +57,10 @@ async fn move_session(app: Data<App>, session: Path<String>, body: Json<MoveSess
     let actor = Actor { reader: view.reader, agent: None, can_manage_all: true, can_exceed_capacity: true };
     let to = Recipient::Agent(agent);
     let head = view.head;
-    let moved = app.on_cluster_runtime(async move {
-        conversation_actions::transfer((&node, &hub), actor, session, to, head).await
-    });
+    let moved =
+        app.on_cluster_runtime(
+            async move { conversation_actions::transfer((&node, &hub), actor, session, to, head).await },
+        );
     if let Err(reply) = moved.await.unwrap_or(Err(ShardReply::Unknown)) {
         done(reply)?;
         return Err(node_sockets::calls::meta::unexpected());
