@@ -25,7 +25,7 @@ it.each([
 
 it('gives a teammate who has never opened the console an offline seat that receives only tickets', () => {
   const people = [{ agent: 'a2' }, { agent: 'a3' }, { agent: 'a4', role: 'viewer' }, { agent: 'a5', suspended: true }]
-  const seats = missingSeats([full], people as unknown as Person[])
+  const seats = missingSeats([full], [...people, { agent: 'a6', invited: true }] as unknown as Person[])
   expect(seats).toMatchObject([{ agent: 'a3', state: 'offline' }])
   const can = (isTicket: boolean) => seats.every(seat => canReceive(on, seat, { isTicket, canForce: true }))
   expect([can(true), can(false)]).toEqual([true, false])

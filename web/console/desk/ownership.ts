@@ -42,7 +42,7 @@ export const isAbsent = (site: DeskView | null, agent: string | null) =>
 export function missingSeats(seats: readonly SeatView[], people: readonly Person[]): SeatView[] {
   const seated = new Set(seats.map(({ agent }) => agent))
   return people
-    .filter(({ agent, role, suspended }) => !seated.has(agent) && role !== 'viewer' && !suspended)
+    .filter(({ agent, role, suspended, invited }) => !seated.has(agent) && role !== 'viewer' && !suspended && !invited)
     .map(({ agent }) => ({ agent, state: 'offline', reachable: true, open: 0, offered: 0, capacity: 0, teams: [] }))
 }
 

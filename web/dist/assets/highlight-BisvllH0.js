@@ -1,0 +1,1 @@
+import{Nr as e,Xr as t,fn as n}from"./console-Cp0b1Svs.js";function r({text:r,query:i}){let[a,o,s]=n(r,i)??[r];return e(t,{children:[a,o&&e(`mark`,{children:o}),s]})}export{r as t};

@@ -1,1 +1,0 @@
-import{Nr as e,Xr as t,fn as n}from"./console-DK_NRnoI.js";function r({text:r,query:i}){let[a,o,s]=n(r,i)??[r];return e(t,{children:[a,o&&e(`mark`,{children:o}),s]})}export{r as t};

@@ -1,0 +1,1 @@
+import{Nr as e,bn as t}from"./console-Cp0b1Svs.js";function n({enter:n=`palette.key_select`,children:r}){let i=t();return e(`p`,{class:`keyboard-hints`,"aria-hidden":`true`,children:[e(`span`,{children:[e(`kbd`,{children:`↑`}),e(`kbd`,{children:`↓`}),i(`composer.key_navigate`)]}),e(`span`,{children:[e(`kbd`,{children:`↵`}),i(n)]}),r]})}export{n as t};

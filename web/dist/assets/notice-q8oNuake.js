@@ -1,1 +1,0 @@
-import{Nr as e,hn as t}from"./console-DK_NRnoI.js";function n({title:n,text:r,button:i,onClick:a}){return e(t,{title:n,fields:[],submitLabel:i,onSubmit:async()=>a(),explain:()=>({text:``}),children:e(`p`,{role:`alert`,children:r})})}export{n as t};

@@ -1,0 +1,1 @@
+import{bn as e,xn as t}from"./console-Cp0b1Svs.js";function n(n,r){let i=new WeakMap;return()=>{let a=e(),o=i.get(a);if(o)return o;let s=t(a.language===`zh-CN`?r:n,a.language,a.locale),c=Object.assign((e,t)=>e in n?s(e,t):a(e,t),{language:a.language,locale:a.locale,direction:a.direction});return i.set(a,c),c}}export{n as t};

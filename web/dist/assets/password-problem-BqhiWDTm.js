@@ -1,0 +1,1 @@
+import{qr as e}from"./console-Cp0b1Svs.js";var t=[[/password.* 8 /,`password.invalid_length`],[/too common|too easy to guess/,`password.too_common`]];async function n(n){if(!(n instanceof e)||n.status!==422)return null;let{detail:r=``}=await n.problem();return t.find(([e])=>e.test(r))?.[1]??null}export{n as t};

@@ -1,1 +1,0 @@
-import{t as e}from"./modal-CUJCCn-i.js";import{t}from"./picker-CB48O8zl.js";import{Dt as n,Nr as r}from"./console-DK_NRnoI.js";function i(e){let i=n(),a=e=>{let t=i.state.dialog;e.pick(),!e.staysOpen&&i.state.dialog===t&&i.open(null)};return r(t,{...e,onPick:a,onClose:()=>i.open(null)})}function a(t){let i=n();return r(e,{...t,onClose:()=>i.open(null)})}export{i as n,a as t};

@@ -1,0 +1,1 @@
+import{Br as e,Or as t,Vr as n}from"./console-Cp0b1Svs.js";var r=3e3;function i(i,a,o=0){let[s,c]=e(null);return n(()=>{if(i===null)return;let e=!0,n=()=>a().then(t=>e&&c({key:i,value:t}),a=>{e&&(c({key:i,value:null}),t(a)&&(s=setTimeout(n,r)))}),s=setTimeout(n,o);return()=>{e=!1,clearTimeout(s)}},[i]),s?.key===i?s?.value:void 0}export{i as t};

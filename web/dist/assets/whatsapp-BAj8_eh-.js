@@ -1,0 +1,2 @@
+const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./console-JBTho23e.css","./template-dialog-D7K2SA0O.css"])))=>i.map(i=>d[i]);
+import{Br as e,Dt as t,Mr as n,Tr as r,Tt as i,Vr as a}from"./console-Cp0b1Svs.js";var o=n(()=>r(()=>import(`./template-dialog-Cnv1aAfF.js`).then(e=>e.TemplateDialog),__vite__mapDeps([0,1]),import.meta.url));function s(){let{api:n}=t().desk,r=i().me.role===`viewer`,[o,s]=e([]);return a(()=>{r||n.get(`whatsapp-numbers`).then(e=>s(e.numbers),()=>{})},[n,r]),o}export{s as n,o as t};
